@@ -32,6 +32,18 @@ targets:
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
+triggers:
+  # One node and no more: a lost quorum and a cascade have runbooks of their own.
+  - condition: ensemble.exists_one(n, n.health == 'down') && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
+    parameters: { node: "ensemble.filter(n, n.health == 'down')[0].name" }
+    for: 30s                               # its own supervisor comes first
+    cooldown: 10m
+    limit: 6 per 24h
+  - condition: brokers.exists_one(b, b.health == 'down')
+    parameters: { node: "brokers.filter(b, b.health == 'down')[0].name" }
+    for: 1m
+    cooldown: 10m
+    limit: 6 per 24h
 autonomy: approve
 deadline: 2h
 locks: [cluster]

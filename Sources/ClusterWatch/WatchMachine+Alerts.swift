@@ -179,12 +179,8 @@ extension WatchMachine {
         case .observe:
             let text = "'autonomy: observe' tells people and starts nothing"
             self.answer(waiting, .observed, "\(reason); \(text)")
-            self.tell(
-                runbook.plan.severity,
-                runbook.name,
-                "'\(runbook.name)' would start: \(reason). It only observes.",
-                .decision
-            )
+            let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
+            self.tellWhatItWouldDo(runbook, parameters ?? runbook.parameters, reason)
             return false
         case .refuse(let why):
             self.answer(waiting, .refused, "\(reason); \(why)")

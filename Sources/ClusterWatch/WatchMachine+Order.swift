@@ -54,3 +54,13 @@ extension WatchMachine {
         return moments.compactMap { $0 }.min()
     }
 }
+
+extension Severity {
+    var rank: Int {
+        switch self {
+        case .critical: 0
+        case .warning: 1
+        case .info: 2
+        }
+    }
+}

@@ -8,9 +8,10 @@ import RunVocabulary
 extension WatchMachine {
     mutating func follow(_ verdict: GuardRails.Verdict, _ reason: String, _ index: Int) {
         let runbook = self.runbooks[index]
+        let parameters = runbook.parameters.merging(runbook.firedParameters) { $1 }
         switch verdict {
-        case .start: self.start(index, asking: nil, reason)
-        case .ask(let why): self.start(index, asking: why, reason)
+        case .start: self.start(index, parameters, asking: nil, reason)
+        case .ask(let why): self.start(index, parameters, asking: why, reason)
         case .observe:
             self.runbooks[index].spend()
             self.decide(
@@ -20,12 +21,7 @@ extension WatchMachine {
                     "\(reason); 'autonomy: observe' tells people and starts nothing"
                 )
             )
-            self.tell(
-                runbook.plan.severity,
-                runbook.name,
-                "'\(runbook.name)' would start: \(reason). It only observes.",
-                .decision
-            )
+            self.tellWhatItWouldDo(runbook, parameters, reason)
         case .refuse(let why):
             self.runbooks[index].spend()
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
@@ -37,11 +33,11 @@ extension WatchMachine {
         }
     }
 
-    private mutating func start(_ index: Int, asking why: String?, _ reason: String) {
+    private mutating func start(_ index: Int, _ parameters: [String: Fact], asking why: String?, _ reason: String) {
         let runbook = self.runbooks[index]
         self.runbooks[index].spend()
         self.holdUntil[runbook.name] = nil
-        _ = self.launch(runbook, runbook.parameters, for: nil, asking: why, reason)
+        _ = self.launch(runbook, parameters, for: nil, asking: why, reason)
     }
 
     /// Asks for a start, unless people must agree first and there is nobody to ask.

@@ -19,7 +19,7 @@ package struct WatchMachine: Hashable, Sendable {
     static let runLimit = 1_000
 
     private(set) var settings: WatchSettings
-    private var inventory: Inventory
+    private(set) var inventory: Inventory
     private(set) var schedule: LookSchedule
     private(set) var health: HealthModel
     private var book: MonitorBook
@@ -49,6 +49,8 @@ package struct WatchMachine: Hashable, Sendable {
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
     private var load: LoadReading?
+    /// When people were last told what a runbook that only observes could do.
+    var plannedAt: [String: Instant] = [:]
     var wasBlind = false
     var voice = Voice()
     package private(set) var now = Instant(milliseconds: 0)
@@ -434,7 +436,8 @@ package struct WatchMachine: Hashable, Sendable {
                 continue
             }
             let held = self.now.elapsed(since: firing.since).rounded
-            let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago"
+            let given = runbook.firedParameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
+            let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago\(given)"
             if let run = self.runAlreadyHealing(runbook.name, since: firing.since) {
                 self.runbooks[index].spend()
                 self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
@@ -482,16 +485,6 @@ package struct WatchMachine: Hashable, Sendable {
         self.history.add(decision)
         if last?.kind != decision.kind || decision.kind == .started {
             self.effects.append(.decided(decision))
-        }
-    }
-}
-
-extension Severity {
-    var rank: Int {
-        switch self {
-        case .critical: 0
-        case .warning: 1
-        case .info: 2
         }
     }
 }

@@ -35,7 +35,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// The nodes that the runbook is about.
     let scope: Set<NodeName>
 
-    /// Takes a value for every parameter, because a triggered run is given none by anybody.
+    /// Takes a value for every parameter that no trigger gives.
     package init(plan: Plan, parameters: [String: Fact], inventory: Inventory, settings: WatchSettings) {
         self.pinned = PinnedPlan(plan)
         self.parameters = parameters
@@ -146,6 +146,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             let count = self.comings[index]
             let known = ConditionMemory(
                 since: watch.holdsSince,
+                parameters: watch.parameters.isEmpty ? nil : watch.parameters,
                 comings: count.moments,
                 enough: count.enough,
                 calledOff: self.calledOff[index]
@@ -167,7 +168,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             // An alert that the store has may be later than what was last known.
             self.calledOff[index] = [known.calledOff, self.calledOff[index]].compactMap { $0 }.max()
             if let moment, let since = known.since {
-                self.watches[index].inherit(since: since, until: moment)
+                self.watches[index].inherit(since: since, parameters: known.parameters ?? [:], until: moment)
             }
         }
     }
@@ -232,6 +233,8 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .fired(let since):
                 let trigger = self.watches[index].trigger
                 let came = since + trigger.holdsFor
+                // What it had fired for before was something else, and is over.
+                self.fired = self.fired == index ? nil : self.fired
                 if self.comings.hold(index, trigger.times, since: came) {
                     self.patient[index] = came
                 }
@@ -279,6 +282,11 @@ package struct WatchedRunbook: Hashable, Sendable {
         case .fired(let since), .spent(let since): return (self.watches[index].trigger, since)
         case .quiet, .unknown, .holding: return nil
         }
+    }
+
+    /// What the trigger that waits to be acted upon gives to its run.
+    var firedParameters: [String: Fact] {
+        self.fired.map { self.watches[$0].parameters } ?? [:]
     }
 
     /// The condition that nobody can tell for longest, and why, if people do not know of it.

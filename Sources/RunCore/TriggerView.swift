@@ -34,24 +34,28 @@ struct TriggerView: Hashable, Sendable {
     private var sights: [Sight]
     /// What the condition said of what is seen now.
     private var verdict: Verdict?
+    /// What the trigger gives to a run, as long as that verdict is that it holds.
+    private(set) var parameters: [String: Fact] = [:]
     /// Before then nothing that was seen is too old.
     private var staleAt: Instant?
 
-    init(of condition: Expression, in context: RunContext) {
+    init(of trigger: PlanTrigger, in context: RunContext) {
+        let expressions = trigger.expressions
+        let text = expressions.map(\.text).joined(separator: " ")
         // Whatever field a condition reads stands in its text, or is read by a function that does.
-        var wanted = Set(ResultTypes.node.fields.map(\.name).filter { condition.text.contains($0) })
+        var wanted = Set(ResultTypes.node.fields.map(\.name).filter { text.contains($0) })
         wanted.insert("name")
-        for (function, fields) in HostFunctions.fieldsRead where condition.text.contains(function) {
+        for (function, fields) in HostFunctions.fieldsRead where text.contains(function) {
             wanted.formUnion(fields)
         }
         self.fields = ResultTypes.node.fields.map(\.name).filter { wanted.contains($0) }
         self.observed = ResultTypes.observedFieldNames.filter { wanted.contains($0) }
-        self.isNeverSettled = wanted.contains("observed_at") || condition.cel.freeNames.contains("run")
+        self.isNeverSettled = wanted.contains("observed_at") || expressions.contains { $0.cel.freeNames.contains("run") }
         var places: [NodeName: Int] = [:]
         var selections: [String: [Int]] = [:]
         var sights: [Sight] = []
         // A name that is no selection, or that names nodes which are not there, is left to the context.
-        for name in condition.reads where context.isWhole(selection: name) {
+        for name in expressions.flatMap(\.reads) where context.isWhole(selection: name) {
             let nodes = context.nodes(selectedBy: name).compactMap { context.binding.inventory[$0] }
             guard !nodes.isEmpty else {
                 continue
@@ -135,7 +139,7 @@ struct TriggerView: Hashable, Sendable {
         self.staleAt = self.sights.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
 
-    mutating func verdict(on condition: Expression, in context: RunContext) -> Verdict {
+    mutating func verdict(on trigger: PlanTrigger, in context: RunContext) -> Verdict {
         if let verdict = self.verdict, !self.isNeverSettled {
             return verdict
         }
@@ -143,8 +147,28 @@ struct TriggerView: Hashable, Sendable {
         for (name, places) in self.selections {
             lists.set(name, to: .list(places.map { self.sights[$0].value }))
         }
-        let verdict = context.verdict(on: condition, with: lists)
+        var verdict = context.verdict(on: trigger.condition, with: lists)
+        for argument in trigger.parameters ?? [] where verdict == .holds {
+            verdict = self.give(argument.name, context.evaluate(argument.value, with: lists), of: context.plan)
+        }
         self.verdict = verdict
         return verdict
+    }
+
+    /// A run that would not know what it is about does not start.
+    private mutating func give(_ name: String, _ value: CELValue, of plan: Plan) -> Verdict {
+        if let reason = value.uncertainty {
+            return .unknown(reason: "what '\(name)' is cannot be told: \(reason)")
+        }
+        let text =
+            if case .duration(let length) = value { "\(Milliseconds(nanoseconds: length.nanoseconds).count)ms" } else {
+                value.text
+            }
+        let kind = plan.parameters.first { $0.name == name }?.kind ?? .string
+        guard let fact = ParameterText.fact(text, of: kind) else {
+            return .unknown(reason: "'\(text)' is no value of '\(name)', which is \(kind.example)")
+        }
+        self.parameters[name] = fact
+        return .holds
     }
 }

@@ -14,7 +14,8 @@ package import RunVocabulary
 ///
 /// Unknown neither starts the clock nor lets it run on: `for: 30s` means that the condition was *known* to hold for thirty seconds,
 /// and a moment in which nobody could tell breaks that. What was last seen longer than `staleAfter` ago is unknown. A trigger fires
-/// once for each time that its condition comes to hold; cool-down and limits belong to whoever starts runs.
+/// once for each time that its condition comes to hold; cool-down and limits belong to whoever starts runs. When the parameters that it gives
+/// change, it holds of something else, such as another node, and its time begins anew.
 ///
 /// The watch reads no clock. Feed it what the monitors see, and `clockReached` after that and no later than ``wakeAt``.
 package struct TriggerWatch: Hashable, Sendable {
@@ -30,12 +31,13 @@ package struct TriggerWatch: Hashable, Sendable {
 
     private struct Span: Hashable, Sendable {
         let since: Instant
+        let parameters: [String: Fact]
         var hasFired = false
     }
 
     /// What an earlier watch saw last, and until when it counts.
     private struct Inheritance: Hashable, Sendable {
-        let since: Instant
+        let span: Span
         let until: Instant
     }
 
@@ -69,7 +71,7 @@ package struct TriggerWatch: Hashable, Sendable {
             )
         )
         self.context.resolveSelections()
-        self.view = TriggerView(of: trigger.condition, in: self.context)
+        self.view = TriggerView(of: trigger, in: self.context)
     }
 
     /// The nodes of all the plan's selections, sorted.
@@ -80,9 +82,12 @@ package struct TriggerWatch: Hashable, Sendable {
     /// Since when the condition holds, if it does.
     package var holdsSince: Instant? { self.span?.since }
 
+    /// What it gives to a run, while it holds.
+    package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
+
     /// Goes on with what an earlier watch saw, if the condition is found to hold by then: a short restart is no moment in which it did not.
-    package mutating func inherit(since: Instant, until: Instant) {
-        self.inheritance = Inheritance(since: since, until: until)
+    package mutating func inherit(since: Instant, parameters: [String: Fact], until: Instant) {
+        self.inheritance = Inheritance(span: Span(since: since, parameters: parameters), until: until)
     }
 
     /// When `clockReached` is due.
@@ -107,7 +112,7 @@ package struct TriggerWatch: Hashable, Sendable {
     }
 
     private mutating func judge() -> Finding {
-        switch self.view.verdict(on: self.trigger.condition, in: self.context) {
+        switch self.view.verdict(on: self.trigger, in: self.context) {
         case .fails:
             self.span = nil
             self.inheritance = nil
@@ -116,9 +121,11 @@ package struct TriggerWatch: Hashable, Sendable {
             self.span = nil
             return .unknown(reason: reason)
         case .holds:
-            let earlier = self.inheritance.flatMap { $0.until >= self.context.now ? $0.since : nil }
+            let earlier = self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
             self.inheritance = nil
-            var span = self.span ?? Span(since: earlier ?? self.context.now)
+            let parameters = self.view.parameters
+            let same = (self.span ?? earlier).flatMap { $0.parameters == parameters ? $0 : nil }
+            var span = same ?? Span(since: self.context.now, parameters: parameters)
             defer { self.span = span }
             guard !span.hasFired else {
                 return .spent(since: span.since)

@@ -342,22 +342,6 @@ package enum Autonomy: String, Hashable, Sendable, Codable, CaseIterable {
     case automatic
 }
 
-package struct PlanTrigger: Hashable, Sendable, Codable {
-    package var condition: Expression
-    package var holdsFor: Milliseconds
-    /// How often it must have come to hold before it starts anything; once, if nothing.
-    package var times: PlanTimes?
-    package var unless: PlanCallOff?
-    package var cooldown: Milliseconds?
-    package var limit: Int?
-    package var limitWindow: Milliseconds?
-
-    package init(condition: Expression, holdsFor: Milliseconds) {
-        self.condition = condition
-        self.holdsFor = holdsFor
-    }
-}
-
 /// So often within a time.
 package struct PlanTimes: Hashable, Sendable, Codable {
     package var count: Int
@@ -473,17 +457,4 @@ package enum PlanProperty: Hashable, Sendable, Codable {
     /// Once an act of the step is in doubt, nothing else is done before the remedy has succeeded.
     case afterInDoubt(step: StepName, remedy: StepName)
     case possible(ends: RunOutcome)
-}
-
-extension Plan {
-    /// The first parameter that would have no value if the runbook started by itself.
-    ///
-    /// An alert may give values; a condition over the cluster has none to give.
-    package var parameterWithoutGiver: PlanParameter? {
-        let alerts = self.alerts ?? []
-        let isGiven = { (parameter: PlanParameter) in
-            self.triggers.isEmpty && alerts.allSatisfy { $0.parameters.contains { $0.name == parameter.name } }
-        }
-        return self.parameters.first { $0.kind == .secret || $0.defaultValue == nil && !isGiven($0) }
-    }
 }

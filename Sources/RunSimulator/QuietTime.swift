@@ -78,6 +78,6 @@ extension Rehearsal {
 extension PlanTrigger {
     /// Whether the same facts may be judged otherwise at another moment.
     fileprivate var readsTime: Bool {
-        ["observed_at", "elapsed"].contains { self.condition.text.contains($0) }
+        ["observed_at", "elapsed"].contains { word in self.expressions.contains { $0.text.contains(word) } }
     }
 }

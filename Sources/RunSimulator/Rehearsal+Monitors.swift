@@ -64,20 +64,21 @@ extension Rehearsal {
     private mutating func watchTriggers(_ body: (inout TriggerWatch, Instant) -> TriggerWatch.Finding) {
         for index in self.watches.indices {
             let finding = body(&self.watches[index], self.now)
-            self.record(finding, of: self.watches[index].trigger)
-            if case .fired(let since) = finding {
-                self.fire(self.watches[index].trigger, since: since)
+            self.record(finding, of: index)
+            if case .fired = finding {
+                self.fire(giving: self.watches[index].parameters)
                 return
             }
         }
     }
 
-    private mutating func record(_ finding: TriggerWatch.Finding, of trigger: PlanTrigger) {
-        let last = self.lastFinding
-        self.lastFinding = finding
+    private mutating func record(_ finding: TriggerWatch.Finding, of index: Int) {
+        let last = self.findings[index]
         guard finding != last else {
             return
         }
+        self.findings[index] = finding
+        let trigger = self.watches[index].trigger
         switch (last, finding) {
         case (_, .holding): self.note(.trigger, "'\(trigger.condition.text)' holds; it must for \(trigger.holdsFor)")
         case (.holding, .quiet): self.note(.trigger, "it does not hold any more")
@@ -86,7 +87,7 @@ extension Rehearsal {
         }
     }
 
-    private mutating func fire(_ trigger: PlanTrigger, since: Instant) {
+    private mutating func fire(giving given: [String: Fact]) {
         let name = self.plan.runbook
         switch self.plan.autonomy {
         case .observe:
@@ -94,8 +95,8 @@ extension Rehearsal {
             self.note(.trigger, "fired; \(reason)")
             self.finish(.notStarted(reason: reason))
         case .approve:
-            self.startAlone(because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')")
-        case .automatic: self.startAlone(because: "fired: \(name) starts")
+            self.startAlone(because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')", given: given)
+        case .automatic: self.startAlone(because: "fired: \(name) starts", given: given)
         }
     }
 }

@@ -60,7 +60,8 @@ package struct Rehearsal {
     private var runWakesAt: Instant?
     var runs: [RehearsalResult.Run] = []
     var watches: [TriggerWatch] = []
-    var lastFinding: TriggerWatch.Finding?
+    /// What each of them said last.
+    var findings: [TriggerWatch.Finding] = []
     var monitor: HealthModel
     var monitored: MonitoredNodes
     /// The daemon's watch, where the scenario has one.
@@ -239,6 +240,7 @@ package struct Rehearsal {
             self.beginWatch()
             return
         case .onTrigger:
+            self.findings = self.plan.triggers.map { _ in .quiet }
             self.watches = self.plan.triggers.map { trigger in
                 TriggerWatch(
                     trigger: trigger,
@@ -276,13 +278,13 @@ package struct Rehearsal {
         }
     }
 
-    mutating func startAlone(because reason: String) {
+    mutating func startAlone(because reason: String, given: [String: Fact] = [:]) {
         guard self.machine == nil else {
             return
         }
         self.note(.trigger, reason)
         self.watches = []
-        self.start("rehearsal", of: self.plan, self.parameters)
+        self.start("rehearsal", of: self.plan, self.parameters.merging(given) { $1 })
     }
 
     mutating func start(_ run: RunID, of plan: Plan, _ parameters: [String: Fact]) {
@@ -386,7 +388,7 @@ package struct Rehearsal {
         if let decision = self.watch?.machine.decision(on: self.plan.runbook), decision.kind != .quiet {
             return decision.reason
         }
-        return switch self.lastFinding {
+        return switch self.findings.first(where: { $0 != .quiet }) {
         case .unknown(let reason): "the trigger's condition cannot be told: \(reason)"
         case .holding(let since, let until):
             "the trigger's condition holds since T+\(since.sinceStart) and would fire at T+\(until.sinceStart)"

@@ -25,7 +25,8 @@ enum RehearsalParameters {
             let listed = scenario.parameters.last { $0.name == parameter.name }
             guard let text = given[parameter.name] ?? listed?.text else {
                 parameters[parameter.name] = parameter.defaultValue
-                if parameter.defaultValue == nil {
+                let isBrought = scenario.start == .onTrigger && plan.everyTriggerGives(parameter.name)
+                if parameter.defaultValue == nil, !isBrought {
                     let problem = "parameter '\(parameter.name)' of '\(plan.runbook)' is not given and has no default"
                     let help = "add it under 'parameters:'"
                     diagnostics.append(.rehearsalParameter(problem, at: scenario.span, help: help))

@@ -177,7 +177,7 @@ extension Diagnostic {
             at: span,
             help: isSecret
                 ? "let a channel or a local command that the configuration gives the secret do what needs it, or start the runbook by hand alone"
-                : "give it a default; an alert or a webhook can bring its value under 'parameters:'"
+                : "give it a default, or let each trigger bring its value under 'parameters:'"
         )
     }
 

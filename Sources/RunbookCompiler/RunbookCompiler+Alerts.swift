@@ -9,9 +9,8 @@ import RunbookSource
 /// Triggers that are sent to us, and times.
 extension RunbookCompiler {
     mutating func alert(_ syntax: AlertSyntax) -> PlanAlert {
-        let known = self.syntax.parameters.filter { $0.kind?.value != .secret }.map(\.name.value)
-        for pair in syntax.parameters where !known.contains(pair.name.value) {
-            self.report(.noParameterForLabel(pair.name.value, at: pair.name.span, known: known))
+        for pair in syntax.parameters {
+            self.checkThatTriggersMayGive(pair.name)
         }
         var labels = syntax.labels.map { PlanAlert.Pair(name: $0.name.value, value: $0.value.value) }
         if syntax.kind == .cron {
@@ -35,6 +34,13 @@ extension RunbookCompiler {
         alert.limit = syntax.limit?.value.count
         alert.limitWindow = syntax.limit?.value.window
         return alert
+    }
+
+    mutating func checkThatTriggersMayGive(_ name: Spanned<String>) {
+        let known = self.syntax.parameters.filter { $0.kind?.value != .secret }.map(\.name.value)
+        if !known.contains(name.value) {
+            self.report(.noParameterForLabel(name.value, at: name.span, known: known))
+        }
     }
 
     mutating func callOff(_ syntax: CallOffSyntax) -> PlanCallOff? {
@@ -83,7 +89,7 @@ extension Diagnostic {
         Self(
             code: Code(247),
             severity: .error,
-            message: "there is no parameter '\(name)' that could take a label's value",
+            message: "there is no parameter '\(name)' that a trigger could give",
             span: span,
             help: DidYouMean.help(for: name, among: known)
                 ?? (known.isEmpty

@@ -124,7 +124,7 @@ package struct RunbookCompiler {
         if let steps = syntax.finally {
             plan.finally = self.region(.finally, steps, .finally)
         }
-        plan.triggers = syntax.triggers.compactMap { self.trigger($0) }
+        plan.triggers = syntax.triggers.compactMap { self.trigger($0, giving: plan.parameters) }
         plan.alerts = syntax.alerts.isEmpty ? nil : syntax.alerts.map { self.alert($0) }
         plan.properties = syntax.properties.flatMap { self.properties($0) }
         plan.assumptions = syntax.assumptions.map { self.assumptions($0) }
@@ -136,7 +136,7 @@ package struct RunbookCompiler {
         var regions = plan.runbookRegions
         regions.main = main
         if role == .main {
-            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors {
+            if !plan.triggers.isEmpty || plan.alerts != nil, !self.diagnostics.hasErrors, !self.earlier.hasErrors {
                 self.checkParametersAreGiven(plan)
             }
             self.advise(on: plan)
@@ -253,18 +253,31 @@ package struct RunbookCompiler {
         return autonomy
     }
 
-    private mutating func trigger(_ syntax: TriggerSyntax) -> PlanTrigger? {
+    private mutating func trigger(_ syntax: TriggerSyntax, giving declared: [PlanParameter]) -> PlanTrigger? {
         let scope = self.environment.selectionsOnly
+        let parameters = syntax.parameters.compactMap { self.argument($0, among: declared, in: scope) }
         guard let condition = self.expression(syntax.condition, expecting: .bool, in: scope) else {
             return nil
         }
         var trigger = PlanTrigger(condition: condition, holdsFor: syntax.holdsFor?.value ?? .zero)
+        trigger.parameters = parameters.isEmpty ? nil : parameters
         trigger.times = (syntax.times?.value).map { PlanTimes(count: $0.count, window: $0.window) }
         trigger.unless = syntax.unless.flatMap { self.callOff($0) }
         trigger.cooldown = syntax.cooldown?.value
         trigger.limit = syntax.limit?.value.count
         trigger.limitWindow = syntax.limit?.value.window
         return trigger
+    }
+
+    private mutating func argument(
+        _ syntax: CallSyntax.Argument,
+        among declared: [PlanParameter],
+        in scope: TypeScope
+    ) -> NamedExpression? {
+        self.checkThatTriggersMayGive(syntax.name)
+        let wanted = declared.first { $0.name == syntax.name.value }?.kind.type
+        let value = syntax.value.flatMap { self.expression($0, expecting: wanted, in: scope) }
+        return value.map { NamedExpression(name: syntax.name.value, value: $0) }
     }
 
     // MARK: Names

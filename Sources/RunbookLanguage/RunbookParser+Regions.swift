@@ -41,10 +41,14 @@ extension RunbookParser {
         let help = "name it, or the file it is in: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'"
         let runbook = reader.requiredText("runbook", because: help)
         let pairs = reader.named("with", "a mapping of the runbook's parameters to expressions") ?? []
-        let arguments = pairs.map { name, node in
-            CallSyntax.Argument(name: name, value: self.argument(node, name.value, reader))
-        }
-        return CallSyntax(runbook: runbook, arguments: arguments)
+        return CallSyntax(runbook: runbook, arguments: self.arguments(pairs, reader))
+    }
+
+    func arguments(
+        _ pairs: [(name: Spanned<String>, value: YAMLNode)],
+        _ reader: MappingReader
+    ) -> [CallSyntax.Argument] {
+        pairs.map { name, node in CallSyntax.Argument(name: name, value: self.argument(node, name.value, reader)) }
     }
 
     /// An expression; a duration may be written as such.

@@ -11,7 +11,7 @@ extension RunbookParser {
     /// What only some triggers have.
     private static let keys: [(name: String, of: Set<String>)] = [
         ("for", ["condition"]), ("times", ["condition", "alert", "webhook"]), ("labels", ["alert", "webhook"]),
-        ("parameters", ["alert", "webhook"]),
+        ("parameters", ["condition", "alert", "webhook"]),
         ("timezone", ["cron"]), ("catch_up", ["cron"]),
     ]
 
@@ -24,7 +24,7 @@ extension RunbookParser {
         let kinds = reader.pairs(of: Self.kinds)
         let holdsFor = reader.duration("for")
         let labels = reader.named("labels", "a mapping of labels to values")
-        let parameters = reader.named("parameters", "a mapping of parameters to labels")
+        let parameters = reader.named("parameters", "a mapping of parameters to labels or expressions")
         let timezone = reader.text("timezone")
         let catchUp = reader.word("catch_up", AlertSyntax.CatchUp.self)
         let times = reader.text("times").flatMap(self.rateLimit)
@@ -61,6 +61,7 @@ extension RunbookParser {
             syntax.triggers.append(
                 TriggerSyntax(
                     condition: condition,
+                    parameters: self.arguments(parameters ?? [], reader),
                     holdsFor: holdsFor,
                     times: times,
                     unless: unless,

@@ -66,6 +66,8 @@ package struct SelectionSyntax: Sendable {
 
 package struct TriggerSyntax: Sendable {
     package var condition: ExpressionSyntax
+    /// What the run is given, worked out from what the condition sees.
+    package var parameters: [CallSyntax.Argument]
     package var holdsFor: Spanned<Milliseconds>?
     /// How often it has to come before it starts anything.
     package var times: Spanned<RateLimit>?

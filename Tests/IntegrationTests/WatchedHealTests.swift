@@ -171,29 +171,17 @@ extension IntegrationTests {
         // Goal: the shipped runbook on brokers that answer: most fall, people agree, and they come back one after the other, each validated before
         // the next one begins.
         @Test func `most brokers fall, and are brought back one at a time`() async throws {
-            let shipped = try String(
-                contentsOfFile: "\(Selfheal.repository)/runbooks/cascade_failure.yaml",
-                encoding: .utf8
-            )
-            var text = shipped
-            for (long, short) in [
+            let changes = [
                 ("default: 30s", "default: 1s"), ("default: 120s", "default: 3s"), ("for: 15s", "for: 2s"),
                 ("every: 10s", "every: 1s"), ("fresh: 5s", "fresh: 20s"),
-            ] {
-                try #require(text.contains(long), "the shipped runbook does not say '\(long)' any more")
-                text = text.replacingOccurrences(of: long, with: short)
-            }
-            let runbook = try Selfheal.write(text, "cascade.yaml", in: "\(self.lab.folder)/runbooks")
+            ]
+            let runbook = try self.shipped("cascade_failure", changes)
             let configuration = try self.lab.configuration("cascade")
             let daemon = try Running(["serve", runbook, "--config", configuration])
             try await daemon.writes("cascade_failure: quiet")
             let before = self.rawLedger.count
             try await self.stop([0, 2], "most_fell")
-            try await daemon.writes("may_it_start: waits for 1 of role:sre")
-            let run = try #require(try await self.runs(configuration).first)
-            let word = ["approve", run, "may_it_start", "--as", "dana", "--config", configuration]
-            #expect(try await Selfheal.run(word).status == 0)
-            try await daemon.writes("run \(run) ended succeeded")
+            try await self.agree(with: daemon, configuration)
             let starts = self.rawLedger.dropFirst(before).filter { $0.hasSuffix("kafka start") }
             #expect(starts.map { $0.split(separator: " ")[1] } == ["kafka1", "kafka3"], "\(starts)")
             let moments = starts.compactMap { $0.split(separator: " ").first.flatMap { Double($0) } }
@@ -201,6 +189,39 @@ extension IntegrationTests {
             let notices = try String(contentsOfFile: "\(self.lab.folder)/notices.jsonl", encoding: .utf8)
             #expect(notices.contains("conservative recovery") && notices.contains("is whole again"))
             try await self.end(daemon)
+        }
+
+        @Test func `a member that is killed is started again by the shipped runbook`() async throws {
+            let runbook = try self.shipped("restart_service", [("default: 30s", "default: 1s"), ("for: 30s", "for: 2s")])
+            let configuration = try self.lab.configuration("member")
+            let daemon = try Running(["serve", runbook, "--config", configuration])
+            try await daemon.writes("restart_service: quiet")
+            let before = self.lab.ledger.count
+            let broken = try await Selfheal.run("lab", "break", "member", "--folder", self.lab.folder)
+            let member = try #require("\(broken)".firstMatch(of: /killed (zk\d)/)?.1, "\(broken)")
+            try await self.agree(with: daemon, configuration)
+            #expect(daemon.output.contains("with node \(member)"))
+            #expect(self.lab.ledger.dropFirst(before) == ["\(member) zookeeper start"])
+            try await self.end(daemon)
+        }
+
+        /// A copy of a shipped runbook, with its times shortened.
+        private func shipped(_ name: String, _ changes: [(long: String, short: String)]) throws -> String {
+            var text = try String(contentsOfFile: "\(Selfheal.repository)/runbooks/\(name).yaml", encoding: .utf8)
+            for (long, short) in changes {
+                try #require(text.contains(long), "the shipped runbook does not say '\(long)' any more")
+                text = text.replacingOccurrences(of: long, with: short)
+            }
+            return try Selfheal.write(text, "\(name).yaml", in: "\(self.lab.folder)/runbooks")
+        }
+
+        /// Lets the run begin that the daemon asks about, and sees it succeed.
+        private func agree(with daemon: Running, _ configuration: String) async throws {
+            try await daemon.writes("may_it_start: waits for 1 of role:sre")
+            let run = try #require(try await self.runs(configuration).first)
+            let word = ["approve", run, "may_it_start", "--as", "dana", "--config", configuration]
+            #expect(try await Selfheal.run(word).status == 0)
+            try await daemon.writes("run \(run) ended succeeded")
         }
 
         private var rawLedger: [String] {

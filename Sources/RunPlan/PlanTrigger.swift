@@ -1,0 +1,39 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+package struct PlanTrigger: Hashable, Sendable, Codable {
+    package var condition: Expression
+    package var holdsFor: Milliseconds
+    /// What the run is given, worked out from what the condition sees; nothing where it gives none.
+    package var parameters: [NamedExpression]?
+    /// How often it must have come to hold before it starts anything; once, if nothing.
+    package var times: PlanTimes?
+    package var unless: PlanCallOff?
+    package var cooldown: Milliseconds?
+    package var limit: Int?
+    package var limitWindow: Milliseconds?
+
+    package init(condition: Expression, holdsFor: Milliseconds) {
+        self.condition = condition
+        self.holdsFor = holdsFor
+    }
+
+    /// All that it works out from the nodes.
+    package var expressions: [Expression] {
+        [self.condition] + (self.parameters ?? []).map(\.value)
+    }
+}
+
+extension Plan {
+    /// The first parameter that would have no value if the runbook started by itself.
+    package var parameterWithoutGiver: PlanParameter? {
+        self.parameters.first { $0.kind == .secret || $0.defaultValue == nil && !self.everyTriggerGives($0.name) }
+    }
+
+    package func everyTriggerGives(_ parameter: String) -> Bool {
+        self.triggers.allSatisfy { ($0.parameters ?? []).contains { $0.name == parameter } }
+            && (self.alerts ?? []).allSatisfy { $0.parameters.contains { $0.name == parameter } }
+    }
+}
