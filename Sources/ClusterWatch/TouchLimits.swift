@@ -18,6 +18,13 @@ package struct TouchLimits: Hashable, Sendable {
         self.together = together
     }
 
+    /// What holds for a run that nobody asked for: there is a limit, also where the configuration says none.
+    package var unattended: TouchLimits {
+        var together = self.together ?? TogetherLimits()
+        together.targets = together.targets ?? max(20, self.perRun ?? 0)
+        return TouchLimits(perRun: self.perRun ?? 10, perDomain: self.perDomain ?? 5, together: together)
+    }
+
     /// What fails together with a node, as far as the configuration says.
     package static func domain(of node: Node) -> String? {
         let parts = [node.datacenter, node.rack].filter { !$0.isEmpty }

@@ -140,10 +140,9 @@ extension Node {
     }
 }
 
-extension Engine {
-    /// The share of a kind that a run may take down; nothing for one that a person asked for, or that is written for a mass failure and was agreed to.
-    func panicThreshold(for binding: RunBinding) -> Int? {
-        let isAgreed = binding.plan.isForMassFailure && binding.plan.asksWhetherToBegin
-        return binding.requestedBy != Self.watchName || isAgreed ? nil : self.configuration.watch.panicThreshold
+extension RunBinding {
+    /// Whether a trigger started it, and not for a mass failure that people agreed to have healed.
+    var isUnattended: Bool {
+        self.requestedBy == Engine.watchName && !(self.plan.isForMassFailure && self.plan.asksWhetherToBegin)
     }
 }

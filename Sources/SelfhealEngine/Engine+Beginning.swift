@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ClusterWatch
 import RunJournal
 package import RunPlan
 package import RunPorts
@@ -67,6 +68,7 @@ extension Engine {
     package func prepareLocalCommands() async {
         self.supervisor.prepare()
         _ = try? await self.family()
+        try? await self.completeLedger(for: self.configuration.watch.touch.unattended)
         await ReceiptCommandRunner.prepareReceipts(
             in: self.receiptFolder,
             term: Term(self.store.term),

@@ -311,13 +311,10 @@ package final class Engine: Sendable {
             memory: memory
         )
         let past = isFresh ? [] : try await self.store.events(of: run)
-        try await self.completeLedger()
-        let touched = TouchedTargets(
-            self.configuration.watch.touch,
-            of: binding,
-            history: past,
-            ledger: self.ledger
-        )
+        let watch = self.configuration.watch
+        let limits = binding.isUnattended ? watch.touch.unattended : watch.touch
+        try await self.completeLedger(for: limits)
+        let touched = TouchedTargets(limits, of: binding, history: past, ledger: self.ledger)
         // From the outside in: what is frozen or would take away a quorum does not count as changed.
         let limited = LimitedCommands(base: commands, touched: touched, clock: self.clock)
         let careful = CarefulCommands(
@@ -326,7 +323,7 @@ package final class Engine: Sendable {
             inventory: binding.inventory,
             absences: self.absences,
             partitionsKept: { [eyes = self.eyes] in await eyes.partitionsKept(by: $0, in: binding.inventory) },
-            panicThreshold: self.panicThreshold(for: binding)
+            panicThreshold: binding.isUnattended ? watch.panicThreshold : nil
         )
         let driver = RunDriver(
             binding: binding,

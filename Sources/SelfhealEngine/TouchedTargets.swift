@@ -151,8 +151,8 @@ final class TouchLedger: Sendable {
 
 extension Engine {
     /// Counts what runs have changed lately that nobody drives any more, once, where a limit asks for it.
-    func completeLedger() async throws {
-        guard let limits = self.configuration.watch.touch.together, !self.ledger.isComplete else {
+    func completeLedger(for limits: TouchLimits) async throws {
+        guard let limits = limits.together, !self.ledger.isComplete else {
             return
         }
         let since = self.clock.now.milliseconds - limits.window.count

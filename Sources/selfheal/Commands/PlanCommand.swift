@@ -82,7 +82,7 @@ struct PlanCommand: AsyncParsableCommand {
             let stop = excess.map { "; '\($0.step)' stops at \($0.node): \($0.reason)" } ?? ""
             Terminal.output("limits: \(text)\(stop)")
         }
-        for line in PlanGuards.lines(for: preview, in: binding.inventory, panicThreshold: watch.panicThreshold) {
+        for line in PlanGuards.lines(for: preview, of: binding, watch) {
             Terminal.output("guard: \(line)")
         }
         let dominating = preview.dominating.map { ", most of it in '\($0)'" } ?? ""
@@ -102,7 +102,7 @@ extension PlanCommand {
     /// What no runbook can switch off, and the first target that it would stop; `null` where there is none.
     private func limits(of preview: PlanPreview, _ binding: RunBinding, _ watch: WatchSettings) -> JSON {
         let limits = watch.touch
-        let guards = PlanGuards.lines(for: preview, in: binding.inventory, panicThreshold: watch.panicThreshold)
+        let guards = PlanGuards.lines(for: preview, of: binding, watch)
         let number = { (limit: Int?) in limit.map { JSON.int(Int64($0)) } ?? .null }
         let excess = self.excess(of: preview, binding, limits).map { excess in
             JSON.object([

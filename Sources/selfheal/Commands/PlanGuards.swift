@@ -8,7 +8,8 @@ import RunVocabulary
 
 /// What the engine looks at right before each command that takes a node down, as far as a plan can tell.
 enum PlanGuards {
-    static func lines(for preview: PlanPreview, in inventory: Inventory, panicThreshold: Int) -> [String] {
+    static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: WatchSettings) -> [String] {
+        let (inventory, panicThreshold) = (binding.inventory, watch.panicThreshold)
         var lines: [String] = []
         var isOfCompany = false
         for step in preview.steps {
@@ -35,6 +36,10 @@ enum PlanGuards {
             lines.append(
                 "started by a trigger, it takes nothing down that leaves more than \(panicThreshold) % of a kind down"
             )
+        }
+        if !binding.plan.triggers.isEmpty || binding.plan.alerts != nil, let limits = watch.touch.unattended.text {
+            let unless = binding.plan.isForMassFailure ? " and without asking" : ""
+            lines.append("started by a trigger\(unless), \(limits)")
         }
         return lines
     }
