@@ -17,6 +17,14 @@ parameters:
     type: duration
     default: 120s
     description: The pause between a broker that was validated and the start of the next
+  validation_timeout:
+    type: duration
+    default: 300s
+    description: How long a broker that was started may take to serve and to make partitions better
+  threshold_percentage:
+    type: int
+    default: 50
+    description: Above this share of brokers being down it is a cascade at once; two that stay down for a minute are one in any case
 
 targets:
   ensemble: { role: zookeeper }            # of a KRaft cluster this is empty, and the controllers are not
@@ -25,7 +33,7 @@ targets:
 
 triggers:
   # A broker that cannot be seen is not a broker that is down: while too many are unknown, neither of these holds.
-  - condition: size(brokers.filter(b, b.health == 'down')) * 2 > size(brokers)
+  - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers)
     for: 15s
     cooldown: 1h
     limit: 2 per 24h
@@ -126,7 +134,7 @@ steps:
         timeout: 2m
         retry: { attempts: 2, backoff: fixed, initial: 10s }
 
-      # validation_timeout: five minutes for log recovery after an unclean shutdown, and for the first partitions to get better by it. Where
+      # Time for log recovery after an unclean shutdown, and for the first partitions to get better by it. Where
       # every broker has a replica of everything, the last but one leaves them all under-replicated: then more of them have as many as they
       # must ('at_min_isr').
       - id: broker_recovers
@@ -144,7 +152,7 @@ steps:
             || result.at_min_isr > b.at_min_isr)))
           every: 10s
           consecutive: 3
-        timeout: 5m
+        timeout: parameters.validation_timeout
     if_failed: hand_over
 
   - id: validate_cluster

@@ -40,6 +40,10 @@ parameters:
     type: string
     default: /opt/failover
     description: Where the site's own programs are, on the control host, the witnesses and the mirrors
+  detection_threshold:
+    type: duration
+    default: 5m
+    description: How long the primary must stay isolated before anybody is asked to fail over
   share_pause:
     type: duration
     default: 10m
@@ -110,19 +114,19 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        No witness reaches ${{ parameters.primary }}. It is watched for five minutes; if it stays away, somebody is asked whether
+        No witness reaches ${{ parameters.primary }}. It is watched for ${{ parameters.detection_threshold }}; if it stays away, somebody is asked whether
         ${{ parameters.secondary }} takes over.
 
   - id: watch
-    title: Does it come back within five minutes?
+    title: Does it come back in time?
     wait:
       targets: witnesses
       ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
       until: results.exists(r, r.answered && r.exit_status == 0)
       every: 15s
       consecutive: 3
-    timeout: 5m                            # failover.detection_threshold
-    if_timed_out: confirm                  # five minutes, and it did not
+    timeout: parameters.detection_threshold
+    if_timed_out: confirm                  # it did not
     if_failed: cannot_tell
   - id: tell_return
     notify: { channels: [oncall], severity: warning, message: "${{ parameters.primary }} is back; nothing was done." }
@@ -189,7 +193,7 @@ steps:
     title: Let the secondary take over?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than five minutes (${{ run.elapsed }}), and everything of it is mirrored.
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and everything of it is mirrored.
         Fence it and let ${{ parameters.secondary }} take over? After that the way back is a failback, not an undo.
       from: [role:on_call]
       needed: 1
@@ -203,7 +207,7 @@ steps:
     title: Let the secondary take over, and lose what was not mirrored?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than five minutes (${{ run.elapsed }}), and records would be lost by a failover,
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and records would be lost by a failover,
         or nobody can tell: ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout : 'the control host does not answer') }}
         Fence it and let ${{ parameters.secondary }} take over now, without them?
       from: [role:cto]
@@ -218,7 +222,7 @@ steps:
     title: Let the secondary take over, and move its consumers in shares?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than five minutes (${{ run.elapsed }}). Consumers in ${{ parameters.secondary }}
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}). Consumers in ${{ parameters.secondary }}
         are more than an hour behind: moved all at once they would overload it. Fence the primary and move them in three shares, with
         ${{ parameters.share_pause }} after each?
       from: [role:eng_vp]

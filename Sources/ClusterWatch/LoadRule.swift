@@ -7,10 +7,13 @@ package import RunVocabulary
 package struct LoadRule: Hashable, Sendable {
     /// What a Prometheus server is asked, and the number above which the answer counts.
     package struct Reading: Hashable, Sendable {
+        /// What people call it.
+        package var name: String
         package var query: String
         package var above: Int
 
-        package init(query: String, above: Int) {
+        package init(_ name: String = "the load of the cluster", query: String, above: Int) {
+            self.name = name
             self.query = query
             self.above = above
         }
@@ -18,28 +21,35 @@ package struct LoadRule: Hashable, Sendable {
 
     /// Of the Prometheus server.
     package var url: String
-    package var load: Reading
+    /// One that is too high is enough.
+    package var loads: [Reading]
     /// What is worse than load, so that nothing waits for it to pass.
     package var unless: Reading?
 
-    package init(url: String, load: Reading, unless: Reading? = nil) {
+    package init(url: String, loads: [Reading], unless: Reading? = nil) {
         self.url = url
-        self.load = load
+        self.loads = loads
         self.unless = unless
+    }
+
+    package var queries: [String] {
+        (self.loads + [self.unless].compactMap { $0 }).map(\.query)
     }
 }
 
-/// What was last answered; a number that is missing could not be found out.
+/// What was last answered.
 package struct LoadReading: Hashable, Sendable {
-    package var load: Double?
-    package var critical: Double?
-    package var problem: String
+    package enum Answer: Hashable, Sendable {
+        case number(Double)
+        case problem(String)
+    }
+
+    /// By query.
+    package var answers: [String: Answer]
     package var at: Instant
 
-    package init(load: Double?, critical: Double? = nil, problem: String = "", at moment: Instant) {
-        self.load = load
-        self.critical = critical
-        self.problem = problem
+    package init(_ answers: [String: Answer], at moment: Instant) {
+        self.answers = answers
         self.at = moment
     }
 }
@@ -55,20 +65,23 @@ extension LoadRule {
         guard let reading, moment.elapsed(since: reading.at) <= staleAfter else {
             return .unknown("the load of the cluster has not been told lately")
         }
-        if let unless = self.unless, let critical = reading.critical, critical > Double(unless.above) {
-            return .calm
+        var override = self.unless == nil ? "" : ", and what would override that cannot be told"
+        if let unless = self.unless, case .number(let critical) = reading.answers[unless.query] {
+            guard critical <= Double(unless.above) else {
+                return .calm
+            }
+            override = ", and what would override that is \(Self.text(critical)), not above \(unless.above)"
         }
-        guard let load = reading.load, !load.isNaN else {
-            return .unknown("the load of the cluster cannot be told: \(reading.problem)")
+        var finding = Finding.calm
+        for load in self.loads {
+            switch reading.answers[load.query] ?? .problem("it has not been asked for yet") {
+            case .number(let number) where number > Double(load.above):
+                return .busy("\(load.name) is \(Self.text(number)), above \(load.above)\(override)")
+            case .number: break
+            case .problem(let problem): finding = .unknown("\(load.name) cannot be told: \(problem)")
+            }
         }
-        guard load > Double(self.load.above) else {
-            return .calm
-        }
-        let critical = self.unless.map { unless in
-            reading.critical.map { ", and what would override that is \(Self.text($0)), not above \(unless.above)" }
-                ?? ", and what would override that cannot be told"
-        }
-        return .busy("the load of the cluster is \(Self.text(load)), above \(self.load.above)\(critical ?? "")")
+        return finding
     }
 
     private static func text(_ number: Double) -> String {

@@ -36,6 +36,26 @@ extension ConfigurationReader {
         return HTTPSettings(address: address, port: port, alertmanager: key, webhooks: webhooks)
     }
 
+    /// `system: { metrics: { port: … } }` is a port for `/metrics`, `/health` and `/ready` on all addresses, which takes no alerts.
+    func metrics(_ root: inout MappingReader, _ http: inout HTTPSettings?) {
+        let own = root.keySpan("http")
+        root.section("system") { system, _ in
+            system.section("metrics") { metrics, key in
+                if let format = metrics.text("format"), format.value != "prometheus" {
+                    metrics.refuse(format, for: "format", known: ["prometheus"])
+                }
+                let port = metrics.port("port")?.value
+                guard metrics.bool("enabled")?.value ?? true else {
+                    return
+                }
+                if let own, let http, let port, port != http.port {
+                    self.sink.report(.sameMeaning("metrics", "http", at: key.span, first: own))
+                }
+                http = http ?? HTTPSettings(address: "0.0.0.0", port: port ?? 8_080)
+            }
+        }
+    }
+
     private func key(_ node: YAMLNode, _ what: String) -> HTTPSettings.Key? {
         guard var reader = MappingReader(node, what: what, sink: self.sink) else {
             return nil

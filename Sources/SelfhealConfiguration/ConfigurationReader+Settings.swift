@@ -6,7 +6,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What runbooks read of their site: `settings.NAME` and `clusters.NAME`.
+/// What runbooks read of their site: `settings.NAME`, `clusters.NAME`, and defaults of parameters.
 extension ConfigurationReader {
     func givenSettings(_ reader: inout MappingReader) -> [GivenSetting] {
         let pairs = reader.named("settings", "a mapping of names to values") ?? []
@@ -17,6 +17,21 @@ extension ConfigurationReader {
                 return nil
             }
             return reader.text(pair.value, pair.name.value).map { GivenSetting(name: pair.name, value: $0) }
+        }
+    }
+
+    func givenDefaults(_ root: inout MappingReader) -> [GivenDefault] {
+        let runbooks = root.named("defaults", "a mapping of runbooks to their parameters") ?? []
+        return runbooks.flatMap { runbook, node -> [GivenDefault] in
+            let help = "write \(runbook.value): { PARAMETER: VALUE }"
+            guard let reader = MappingReader(node, what: "'\(runbook.value)'", sink: self.sink, help: help) else {
+                return []
+            }
+            return (node.mapping ?? []).compactMap { pair in
+                reader.text(pair.value, pair.key.text).map { value in
+                    GivenDefault(runbook: runbook, name: Spanned(pair.key.text, at: pair.key.span), value: value)
+                }
+            }
         }
     }
 

@@ -17,19 +17,21 @@ extension ConfigurationReader {
 
     func watch(
         _ reader: inout MappingReader,
-        _ reachable: Reachable
+        _ reachable: Reachable,
+        _ load: inout LoadWords
     ) -> (
         settings: WatchSettings, runbooks: [Spanned<String>], monitors: [MonitorEntry]?, vantage: [Spanned<String>]
     ) {
         var settings = WatchSettings()
-        let (monitors, vantage) = reader.take("monitoring").map { self.monitoring($0, &settings) } ?? (nil, [])
-        let runbooks = reader.take("watch").map { self.watch($0, reachable, &settings) } ?? []
+        let (monitors, vantage) = reader.take("monitoring").map { self.monitoring($0, &settings, &load) } ?? (nil, [])
+        let runbooks = reader.take("watch").map { self.watch($0, reachable, &settings, &load) } ?? []
         return (settings, runbooks, monitors, vantage)
     }
 
     private func monitoring(
         _ node: YAMLNode,
-        _ settings: inout WatchSettings
+        _ settings: inout WatchSettings,
+        _ load: inout LoadWords
     ) -> (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) {
         guard var reader = MappingReader(node, what: "'monitoring'", sink: self.sink) else {
             return (nil, [])
@@ -58,13 +60,16 @@ extension ConfigurationReader {
             )
         }
         self.patience(mode, &reader, &settings)
+        self.loadAwareThresholds(&reader, &settings, &load)
+        settings.width = reader.int("max_concurrent_operations", in: 1...settings.width)?.value ?? settings.width
         return (self.monitors(&reader), reader.texts("vantage") ?? [])
     }
 
     private func watch(
         _ node: YAMLNode,
         _ reachable: Reachable,
-        _ settings: inout WatchSettings
+        _ settings: inout WatchSettings,
+        _ load: inout LoadWords
     ) -> [Spanned<String>] {
         guard var reader = MappingReader(node, what: "'watch'", sink: self.sink) else {
             return []
@@ -94,7 +99,7 @@ extension ConfigurationReader {
         if let touch = reader.take("touch") {
             self.touch(touch, &settings)
         }
-        settings.load = reader.take("load").flatMap(self.load)
+        self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
         settings.heartbeat = self.span("heartbeat", least: .minutes(1), &reader)?.value
         return runbooks
@@ -165,37 +170,6 @@ extension ConfigurationReader {
         limits.perDomain = reader.int("per_failure_domain", in: range)?.value
         limits.window = self.span("within", least: .seconds(1), &reader)?.value ?? limits.window
         return limits
-    }
-
-    /// When the cluster has too much to do.
-    private func load(_ node: YAMLNode) -> LoadRule? {
-        guard var reader = MappingReader(node, what: "'load'", sink: self.sink) else {
-            return nil
-        }
-        defer { reader.finish() }
-        let url = reader.requiredText("url", because: "the address of a Prometheus server")
-        let load = self.reading(&reader)
-        var unless: LoadRule.Reading?
-        if let node = reader.take("unless"),
-            var inner = MappingReader(node, what: "'unless'", sink: self.sink)
-        {
-            unless = self.reading(&inner)
-            inner.finish()
-        }
-        guard let url, let load else {
-            return nil
-        }
-        return LoadRule(url: url.value, load: load, unless: unless)
-    }
-
-    private func reading(_ reader: inout MappingReader) -> LoadRule.Reading? {
-        let query = reader.requiredText("query", because: "what Prometheus is asked, which gives one number")
-        let isGiven = reader.require("above", because: "the number above which it counts") != nil
-        let above = isGiven ? reader.int("above", in: 0...1_000_000_000) : nil
-        guard let query, let above else {
-            return nil
-        }
-        return LoadRule.Reading(query: query.value, above: above.value)
     }
 
     /// When a node changes too often to be believed.

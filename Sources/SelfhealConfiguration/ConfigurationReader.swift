@@ -42,34 +42,35 @@ struct ConfigurationReader {
         let people = self.people(&reader)
         let channels = reader.take("notifications").map(self.channels) ?? []
         let store = reader.take("store").map(self.store)
-        let security = reader.take("security").flatMap(self.security) ?? (false, false)
         // A channel that is wrong is there all the same, and is complained about once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(channels.map(\.name) + written + self.channelsLeftOut).sorted()
-        var watch = self.watch(&reader, Reachable(people: people, channels: names))
-        if let attempts = reader.take("recovery").flatMap(self.recoveryAttempts) {
-            // Other tools' word for a limit makes ours no higher than it is.
-            watch.settings.startsBeforeRefusing = min(watch.settings.startsBeforeRefusing, attempts)
-        }
+        var load = LoadWords()
+        var watch = self.watch(&reader, Reachable(people: people, channels: names), &load)
         let vantage = self.checked(watch.vantage, cluster)
         cluster?.vantage = vantage
         watch.settings.retention = reader.take("retention").map(self.retention) ?? Retention()
-        let http = reader.take("http").flatMap(self.http)
-        reader.finish()
         let nodes = cluster ?? Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
-        return SelfhealConfiguration(
+        var site = SelfhealConfiguration(
             inventory: self.withMonitors(nodes, watch.monitors, watch.settings),
             people: people,
             channels: channels,
             storeFolder: store?.folder ?? self.folders.resolve(".selfheal"),
             storeGroup: store?.group,
-            allowsSpeakingForOthers: security.speaksForOthers,
-            requesterMayApprove: security.requesterMayApprove,
             watch: watch.settings,
             watchedRunbooks: watch.runbooks,
             settings: settings,
-            http: http
+            defaults: self.givenDefaults(&reader),
+            logging: self.logging(&reader),
+            http: reader.take("http").flatMap(self.http)
         )
+        self.security(&reader, &site)
+        self.metrics(&reader, &site.http)
+        self.recovery(&reader, &site, &load)
+        self.datacenters(&reader, &site)
+        site.watch.load = self.loadRule(load, site.inventory)
+        reader.finish()
+        return site
     }
 
     /// With fewer, the loss of one broker leaves partitions of three copies without one to spare.
@@ -92,12 +93,23 @@ struct ConfigurationReader {
         )
     }
 
-    /// Says of each key that nothing is done with it, where it stands.
+    /// Says of each key that nothing is done with it, where it stands; one that somebody would rely on is refused.
     func skip(_ keys: Set<String>, _ reader: inout MappingReader) {
-        for key in keys.sorted() {
-            if let pair = reader.pair(key) {
-                self.sink.report(.notActedUpon(key, at: pair.key.span))
+        for pair in keys.sorted().compactMap({ reader.pair($0) }) {
+            let (key, span) = (pair.key.text, pair.key.span)
+            if UnactedKeys.harmless.contains(key) || pair.value["enabled"]?.scalar?.text == "false" {
+                self.sink.report(.notActedUpon(key, at: span))
+            } else {
+                let instead = UnactedKeys.instead[key].map { "\($0); " } ?? ""
+                self.sink.report(.notKept(key, at: span, help: "\(instead)delete it, or put 'enabled: false' into it"))
             }
+        }
+    }
+
+    /// Reads a switch that has one position here.
+    func expect(_ key: String, is position: Bool, _ reader: inout MappingReader, because reason: String) {
+        if let said = reader.bool(key), said.value != position {
+            self.sink.report(.notKept("\(key): \(said.value)", at: said.span, help: "\(reason); write \(position)"))
         }
     }
 
@@ -121,37 +133,26 @@ struct ConfigurationReader {
         )
     }
 
-    /// How often the same may be healed within the time of the brake, in the words of other tools; the rest of what they say of it is for runbooks.
-    private func recoveryAttempts(_ node: YAMLNode) -> Int? {
-        guard var reader = MappingReader(node, what: "'recovery'", sink: self.sink) else {
-            return nil
-        }
-        defer { reader.finish() }
-        var attempts: Int?
-        for key in (node.mapping ?? []).map(\.key.text) {
-            guard let pair = reader.pair(key) else {
-                continue
+    private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
+        root.section("security") { security, _ in
+            self.skip(UnactedKeys.security, &security)
+            site.allowsSpeakingForOthers = security.bool("speak_for_others")?.value ?? false
+            site.requesterMayApprove = security.bool("requester_may_approve")?.value ?? false
+            let kafka = site.inventory.kafka
+            security.section("ssl") { ssl, _ in
+                let reason = "an authority of your own is named by 'kafka: { tls: { ca_file: … } }'"
+                self.expect("verify_certificates", is: true, &ssl, because: reason)
+                if ssl.bool("enabled")?.value ?? true {
+                    site.inventory.kafka = KafkaAccess(encryption: kafka?.encryption ?? .init(), login: kafka?.login)
+                }
             }
-            // References are left as they are here, since nobody need have what the rest of the section wants.
-            if key == "max_attempts", let number = pair.value.scalar.flatMap({ Int($0.text) }), number > 0 {
-                attempts = number
-            } else {
-                self.sink.report(.notActedUpon(key, in: "recovery", at: pair.key.span))
+            security.section("sasl") { sasl, key in
+                if sasl.bool("enabled")?.value ?? true, kafka?.login == nil {
+                    let cure = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
+                    self.sink.report(.lacking("a user and a password", for: key, help: cure))
+                }
             }
         }
-        return attempts
-    }
-
-    private func security(_ node: YAMLNode) -> (speaksForOthers: Bool, requesterMayApprove: Bool)? {
-        guard var reader = MappingReader(node, what: "'security'", sink: self.sink) else {
-            return nil
-        }
-        defer { reader.finish() }
-        self.skip(UnactedKeys.security, &reader)
-        return (
-            reader.bool("speak_for_others")?.value ?? false,
-            reader.bool("requester_may_approve")?.value ?? false
-        )
     }
 
     // MARK: People
@@ -191,6 +192,15 @@ struct ConfigurationReader {
 }
 
 extension MappingReader {
+    /// Reads the mapping under a key, if it is there, and reports the keys that `body` did not ask for.
+    mutating func section(_ key: String, _ body: (inout MappingReader, _ key: Spanned<String>) -> Void) {
+        guard let pair = self.pair(key), var reader = MappingReader(pair.value, what: "'\(key)'", sink: self.sink) else {
+            return
+        }
+        body(&reader, Spanned(key, at: pair.key.span))
+        reader.finish()
+    }
+
     /// The one pair that is there of a key and the other names it is known by.
     mutating func pair(_ key: String, or others: [String]) -> YAMLPair? {
         let found = ([key] + others).compactMap { self.pair($0) }

@@ -8,14 +8,45 @@ package import RunbookSource
 /// Mistakes in a configuration.
 extension Diagnostic {
     /// Of a key in a section that is acted upon in part, the section may say where the meaning is to be had.
-    package static func notActedUpon(_ key: String, in section: String? = nil, at span: SourceSpan) -> Self {
-        let instead = UnactedKeys.instead[key] ?? section.flatMap { UnactedKeys.instead[$0] }
+    package static func notActedUpon(_ key: String, at span: SourceSpan) -> Self {
+        let instead = UnactedKeys.instead[key]
         let other = instead.map { "\($0); " } ?? ""
         let help = "\(other)delete it, or leave it for a later version; the rest of the file is used"
         return self.warning(500, "this version does nothing with '\(key)'", at: span, help: help)
     }
 
+    static func notKept(_ words: String, at span: SourceSpan, help: String) -> Self {
+        self.error(583, "'\(words)' promises what would not be done", at: span, help: help)
+    }
+
+    static func lacking(_ what: String, for key: Spanned<String>, help: String) -> Self {
+        self.error(584, "'\(key.value)' can do nothing without \(what)", at: key.span, help: help)
+    }
+
     // MARK: Settings
+
+    package static func badDefault(_ given: GivenDefault, _ kind: PlanParameter.Kind) -> Self {
+        self.error(
+            132,
+            "this is no default for the parameter '\(given.name.value)'",
+            at: given.value.span,
+            help: kind == .secret ? "a secret has none" : "the runbook '\(given.runbook.value)' wants \(kind.example)"
+        )
+    }
+
+    package static func defaultOfNothing(_ given: GivenDefault, known: [String]) -> Self {
+        self.error(
+            132,
+            "the runbook '\(given.runbook.value)' has no parameter '\(given.name.value)'",
+            at: given.name.span,
+            help: DidYouMean.help(for: given.name.value, among: known)
+                ?? "it has \(known.isEmpty ? "none" : known.joined(separator: ", "))"
+        )
+    }
+
+    package static func defaultsOfAnother(_ name: Spanned<String>, than runbook: String) -> Self {
+        self.warning(133, "these defaults are not for '\(runbook)'", at: name.span, help: "did you mean '\(runbook)'?")
+    }
 
     package static func badSettingName(_ name: String, at span: SourceSpan) -> Self {
         self.error(

@@ -38,7 +38,7 @@ struct EnvironmentExpansion {
 
     /// Expands all that is acted upon.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
-        self.expand(root, skipping: UnactedKeys.root.union(UnactedKeys.mostly)) { UnactedKeys.inside($0) }
+        self.expand(root, skipping: UnactedKeys.root) { UnactedKeys.inside($0) }
     }
 
     private mutating func expand(

@@ -19,15 +19,18 @@ package struct SelfhealConfiguration: Hashable, Sendable {
     /// The unix group whose members may speak to the engine; without one only its own user and root can.
     package var storeGroup: String?
     /// Whether anybody may vote in somebody else's name, which is for practice alone.
-    package var allowsSpeakingForOthers: Bool
+    package var allowsSpeakingForOthers = false
     /// Whether the person who started a run counts among those who approve it.
-    package var requesterMayApprove: Bool
+    package var requesterMayApprove = false
     /// How `selfheal serve` watches, and what it keeps to.
     package var watch: WatchSettings
     /// The runbooks that it starts; paths of files, in the order of the file.
     package var watchedRunbooks: [Spanned<String>]
     /// What runbooks leave to the site, in the order of the file; names are distinct.
     package var settings: [GivenSetting] = []
+    /// What parameters of runbooks are here unless a run is given another value.
+    package var defaults: [GivenDefault] = []
+    package var logging = LogSettings()
     /// What it answers over HTTP; nothing, and it does not listen.
     package var http: HTTPSettings?
     /// The variables of the environment that it refers to, whose values are for the engine alone.
@@ -141,6 +144,14 @@ package struct GivenSetting: Hashable, Sendable {
         self.name = name
         self.value = value
     }
+}
+
+/// The default that the configuration gives to one parameter of one runbook, in place of the runbook's own.
+package struct GivenDefault: Hashable, Sendable {
+    package var runbook: Spanned<String>
+    package var name: Spanned<String>
+    /// Read by the kind that the runbook says it has.
+    package var value: Spanned<String>
 }
 
 /// Somebody who may be asked, told and listened to.

@@ -58,15 +58,19 @@ package struct WatchDaemon: Sendable {
         package var state: @Sendable () -> String
         /// Everything anew; whatever is wrong has been said on standard error when it throws.
         package var load: @Sendable () throws -> (SelfhealConfiguration, [Runbook])
+        /// Hears that what was loaded is live; must not wait.
+        package var adopted: @Sendable (SelfhealConfiguration) -> Void
 
         package init(
             loaded: String? = nil,
             state: @escaping @Sendable () -> String,
-            load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook])
+            load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Runbook]),
+            adopted: @escaping @Sendable (SelfhealConfiguration) -> Void = { _ in }
         ) {
             self.loaded = loaded
             self.state = state
             self.load = load
+            self.adopted = adopted
         }
     }
 
@@ -299,6 +303,7 @@ package struct WatchDaemon: Sendable {
             Task { await self.keep(reason) }
             return []
         }
+        self.surroundings.source?.adopted(configuration)
         self.current.change(runbooks, configuration.inventory, configuration.watch)
         self.metrics.watch(configuration.inventory)
         self.times.keep(configuration.inventory)

@@ -5,7 +5,7 @@ package import RunPlan
 package import RunbookSource
 package import SelfhealConfiguration
 
-/// A plan with the settings of a configuration in it.
+/// A plan with the settings and defaults of a configuration in it.
 package struct SettledPlan: Sendable {
     package let plan: Plan
     /// What is wrong with the configuration as far as this runbook reads it; with an error, the plan is not the one that was meant.
@@ -29,7 +29,26 @@ package struct SettledPlan: Sendable {
                 diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
             }
         }
+        diagnostics += Self.give(configuration.defaults, to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
+    }
+
+    private static func give(_ defaults: [GivenDefault], to plan: inout Plan) -> [Diagnostic] {
+        let own = defaults.filter { $0.runbook.value == plan.runbook }
+        guard !own.isEmpty else {
+            let near = defaults.first { DidYouMean.slip(for: $0.runbook.value, among: [plan.runbook]) != nil }
+            return near.map { [.defaultsOfAnother($0.runbook, than: plan.runbook)] } ?? []
+        }
+        return own.compactMap { given in
+            guard let index = plan.parameters.firstIndex(where: { $0.name == given.name.value }) else {
+                return .defaultOfNothing(given, known: plan.parameters.map(\.name))
+            }
+            guard let value = ParameterText.fact(given.value.value, of: plan.parameters[index].kind) else {
+                return .badDefault(given, plan.parameters[index].kind)
+            }
+            plan.parameters[index].defaultValue = value
+            return nil
+        }
     }
 }

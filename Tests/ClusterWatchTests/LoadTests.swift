@@ -11,17 +11,20 @@ import Testing
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
     private static func watching(unless: LoadRule.Reading? = nil) throws -> Watching {
-        let load = LoadRule.Reading(query: "busy", above: 80)
+        let loads = [LoadRule.Reading(query: "busy", above: 80), LoadRule.Reading("memory", query: "full", above: 90)]
         return Watching(
             [try Watching.plan()],
-            settings: Watching.settings { $0.load = LoadRule(url: "http://p", load: load, unless: unless) }
+            settings: Watching.settings { $0.load = LoadRule(url: "http://p", loads: loads, unless: unless) }
         )
     }
 
     /// Tells the load again and again, as the daemon does.
-    private func wait(_ watching: inout Watching, load: Double?, critical: Double? = nil) {
+    private func wait(_ watching: inout Watching, load: Double?, memory: Double = 0, critical: Double? = nil) {
+        let answers = ["busy": load, "full": memory, "bad": critical].mapValues { number in
+            number.map(LoadReading.Answer.number) ?? .problem("timed out")
+        }
         for _ in 1...6 {
-            let reading = LoadReading(load: load, critical: critical, problem: "timed out", at: watching.now)
+            let reading = LoadReading(answers, at: watching.now)
             watching.send(.loadRead(reading))
             watching.wait(.seconds(10))
         }
@@ -33,8 +36,16 @@ import Testing
         self.wait(&watching, load: 91.25)
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.reason.contains("the load of the cluster is 91.3, above 80") == true)
-        watching.send(.loadRead(LoadReading(load: 80, at: watching.now)))
+        watching.send(.loadRead(LoadReading(["busy": .number(80), "full": .number(90)], at: watching.now)))
         #expect(watching.launches.count == 1)
+    }
+
+    @Test func `one reading that is too high is enough, whatever is unknown of the others`() throws {
+        var watching = try Self.watching()
+        watching.answer(Self.down, from: "n1")
+        self.wait(&watching, load: nil, memory: 97)
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains("memory is 97, above 90") == true)
     }
 
     @Test func `partitions in danger do not wait`() throws {

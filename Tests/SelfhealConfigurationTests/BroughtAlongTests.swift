@@ -15,6 +15,8 @@ private struct Example {
     var overlay: String?
     /// Whether it is a part, to which a cluster belongs.
     var isPart = false
+    /// What has to be said besides, as for `--set`, where the file alone does not say enough.
+    var needs: [String] = []
 }
 
 // Goal: each of them is used as it was meant, or says why not; and docs/configuration.md tells the truth about it.
@@ -53,15 +55,17 @@ private struct Example {
                 recovery: { max_attempts: 2, initial_delay_seconds: 5, actions: [restart_service] }
                 notifications: { smtp: { host: localhost, port: 1025, from_email: me@localhost, to_emails: [you@localhost] } }
                 logging: { level: DEBUG, file: logs/here.log }
-                """
+                """,
+            needs: ["watch.runbooks=[restart_service.yaml]"]
         ),
         Example(
             name: "installed template",
             text: Self.cluster + Self.mail + """
                 monitoring: { interval_seconds: 30, timeout_seconds: 15, methods: [socket, jmx] }
-                recovery: { max_attempts: 3, initial_delay_seconds: 30 }
+                recovery: { max_attempts: 3, initial_delay_seconds: 10, actions: [restart_service] }
                 logging: { level: INFO, max_size_mb: 100, backup_count: 10 }
-                """
+                """,
+            needs: ["watch.runbooks=[restart_service.yaml]"]
         ),
         Example(
             name: "inside a ConfigMap",
@@ -70,7 +74,8 @@ private struct Example {
                 recovery: { actions: [restart_pod, scale_statefulset] }
                 logging: { level: INFO }
                 system: { metrics: { enabled: true, port: 8080, format: prometheus } }
-                """
+                """,
+            needs: ["watch.runbooks=[restart_pod.yaml, scale_statefulset.yaml]"]
         ),
         Example(
             name: "smallest development",
@@ -85,31 +90,46 @@ private struct Example {
         Example(name: "production by its name", text: "environment: production\n" + Self.production),
         Example(
             name: "cascade recovery",
-            text: "recovery: { cascade_failure_detection: { enabled: true, threshold_percentage: 50 } }",
-            isPart: true
+            text: """
+                recovery:
+                  cascade_failure_detection: { enabled: true, threshold_percentage: 30, response_strategy: conservative }
+                  conservative_recovery: { sequential_recovery: true, inter_recovery_delay: 90, validation_timeout: 200 }
+                """,
+            isPart: true,
+            needs: ["watch.runbooks=[cascade_failure.yaml]"]
         ),
         Example(
             name: "quorum recovery",
-            text: "recovery: { zookeeper: { quorum_loss_detection: true, emergency_procedures: [stop, restore] } }",
-            isPart: true
+            text: """
+                recovery:
+                  zookeeper:
+                    quorum_loss_detection: true
+                    emergency_procedures: [stop_kafka_brokers, backup_zk_data, restore_zk_quorum, validate_cluster_state, restart_kafka_brokers]
+                """,
+            isPart: true,
+            needs: ["watch.runbooks=[zookeeper_quorum_loss.yaml]"]
         ),
         Example(
             name: "high throughput",
             text: """
                 monitoring:
-                  high_throughput_mode: { enabled: true, interval_seconds: 15 }
-                  load_aware_thresholds: { cpu_threshold: 85 }
-                recovery: { load_sensitive_recovery: { load_threshold: 80 } }
+                  high_throughput_mode: { enabled: true, interval_seconds: 15, concurrent_checks: true, adaptive_timeouts: true }
+                  load_aware_thresholds: { cpu_threshold: 85, memory_threshold: 90, network_latency_ms: 100 }
+                recovery: { load_sensitive_recovery: { check_cluster_load: true, graceful_recovery: true, load_threshold: 70 } }
                 """,
-            isPart: true
+            isPart: true,
+            needs: ["watch.load.url=http://prometheus.example.com"]
         ),
         Example(
             name: "several data centres",
             text: """
-                multi_datacenter: { failover: { automatic: false }, coordination: { primary_dc: east, secondary_dc: west } }
+                multi_datacenter:
+                  failover: { automatic: false, detection_threshold: 240, validation_checks: [data_replication_lag] }
+                  coordination: { primary_dc: east, secondary_dc: west, coordination_service: consul }
                 notifications: { escalation: { datacenter_failure: { immediate: [head@example.com] } } }
                 """,
-            isPart: true
+            isPart: true,
+            needs: ["watch.runbooks=[multi_dc_failover.yaml]", "notifications="]
         ),
         Example(
             name: "base and production, parts of an anchor",
@@ -180,11 +200,12 @@ private struct Example {
 
         """
 
-    private static func load(_ example: Example) -> Loaded {
+    private static func load(_ example: Example, isCompleted: Bool = true) -> Loaded {
         Loaded(
             (example.isPart ? self.cluster + "    - { node_id: kafka-c, host: c.example.com }\n" : "") + example.text,
             environment: self.environment,
-            overlay: example.overlay
+            overlay: example.overlay,
+            settings: isCompleted ? example.needs : []
         )
     }
 
@@ -207,7 +228,8 @@ private struct Example {
         let rows = try Self.rows()
         #expect(rows.keys.sorted() == Self.examples.map(\.name).sorted())
         for example in Self.examples {
-            let loaded = Self.load(example)
+            let loaded = Self.load(example, isCompleted: false)
+            #expect(example.needs.isEmpty || Self.load(example).configuration != nil, "\(example.name)")
             let row = try #require(rows[example.name])
             #expect((loaded.configuration != nil) == row.isUsed, "\(example.name): \(loaded.found)")
             #expect(Set(loaded.diagnostics.map(\.code.number)).sorted() == row.codes, "\(example.name)")
@@ -244,14 +266,59 @@ private struct Example {
         let fixed = Loaded(
             Self.cluster + "    - { node_id: kafka-c, host: c.example.com }\n" + Self.inherited,
             overlay: "production",
-            settings: ["monitoring.timeout=5s"]
+            settings: ["monitoring.timeout=5s", "notifications.escalation="]
         )
         #expect(fixed.configuration?.watch.every == .seconds(15))
         #expect(fixed.configuration?.watch.downAfter == 4)
     }
 
-    @Test func `a warning says where the meaning is to be had instead`() throws {
-        for name in ["plugins", "high availability", "cascade recovery", "several data centres", "network security"] {
+    private static func used(_ name: String) throws -> SelfhealConfiguration {
+        let example = try #require(self.examples.first { $0.name == name })
+        return try #require(self.load(example).configuration)
+    }
+
+    @Test func `what is said of recovery reaches the shipped runbooks`() throws {
+        let defaults = try Self.used("cascade recovery").defaults + Self.used("several data centres").defaults
+        #expect(
+            defaults.map { "\($0.runbook.value).\($0.name.value)=\($0.value.value)" } == [
+                "cascade_failure.threshold_percentage=30", "cascade_failure.inter_recovery_delay=90s",
+                "cascade_failure.validation_timeout=200s", "multi_dc_failover.detection_threshold=240s",
+                "multi_dc_failover.primary=east", "multi_dc_failback.primary=east", "multi_dc_failover.secondary=west",
+                "multi_dc_failback.secondary=west",
+            ]
+        )
+        for given in defaults {
+            #expect(try Repository.text("runbooks/\(given.runbook.value).yaml").contains("parameters.\(given.name.value)"))
+        }
+    }
+
+    @Test func `load, log, metrics and encryption are what was said`() throws {
+        let watch = try Self.used("high throughput").watch
+        #expect(watch.load?.loads.map(\.above) == [70, 85, 90])
+        #expect(watch.load?.unless?.query.contains("underminisr") == true)
+        #expect(watch.timeout == Milliseconds(3_100))
+        #expect(try Self.used("local development").logging.file == "/etc/selfheal/logs/here.log")
+        #expect(try Self.used("installed template").logging.limitBytes == 100 << 20)
+        #expect(try Self.used("inside a ConfigMap").http == HTTPSettings(address: "0.0.0.0", port: 8_080))
+        #expect(try Self.used("staging").inventory.kafka?.encryption != nil)
+    }
+
+    @Test(arguments: [
+        (583, "❶high_availability❶: { enabled: true }"),
+        (583, "recovery: { conservative_recovery: { sequential_recovery: ❶false❶ } }"),
+        (583, "recovery: { zookeeper: { quorum_loss_detection: false, ❶emergency_procedures❶: [backup_zk_data] } }"),
+        (583, "recovery: { ❶cascade_failure_detection❶: { enabled: false } }\nwatch: { runbooks: [cascade_failure.yaml] }"),
+        (584, "recovery: { actions: [❶restart_service❶] }"), (584, "security: { ❶sasl❶: { enabled: true } }"),
+        (584, "recovery: { ❶load_sensitive_recovery❶: { load_threshold: 80 } }"),
+    ])
+    func `what would not hold is refused where it stands`(code: Int, text: String) {
+        let loaded = Loaded(Self.cluster + text)
+        #expect(loaded.diagnostics.map { Int($0.code.number) } == [code])
+        #expect(loaded.diagnostics.first?.span == loaded.source["❶"])
+    }
+
+    @Test func `a refusal says where the meaning is to be had instead`() throws {
+        for name in ["plugins", "high availability", "disaster recovery", "network security"] {
             let example = try #require(Self.examples.first { $0.name == name })
             for diagnostic in Self.load(example).diagnostics {
                 #expect(diagnostic.help?.contains("; delete it") == true, "\(name): \(diagnostic.message)")

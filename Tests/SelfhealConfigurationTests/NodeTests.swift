@@ -85,8 +85,8 @@ import Testing
               timeout_seconds: 15
               methods: ["socket", ❶"jmx"❶]
             recovery:
-              ❷max_attempts❷: ${NOBODY_NEEDS_THIS}
-              ❻actions❻: ["restart_service"]
+              max_attempts: 3
+            ❷dashboards❷: ${NOBODY_NEEDS_THIS}
             notifications:
               smtp:
                 host: "smtp.example.com"
@@ -97,10 +97,10 @@ import Testing
                 to_emails:
                   - "ops@example.com"
               ❸escalation❸:
-                enabled: true
+                enabled: false
             security:
-              ❹ssl❹: { enabled: true }
-            ❺logging❺:
+              ssl: { enabled: true }
+            logging:
               level: INFO
             """,
             environment: ["SMTP_USERNAME": "alerts", "SMTP_PASSWORD": "p"]
@@ -109,9 +109,7 @@ import Testing
         #expect(loaded.diagnostics.first?.code.number == 570 && loaded.diagnostics.first?.span == source["❶"])
         #expect(
             Array(loaded.diagnostics.dropFirst()) == [
-                .notActedUpon("max_attempts", in: "recovery", at: source["❷"]),
-                .notActedUpon("actions", in: "recovery", at: source["❻"]), .notActedUpon("escalation", at: source["❸"]),
-                .notActedUpon("ssl", at: source["❹"]), .notActedUpon("logging", at: source["❺"]),
+                .notActedUpon("dashboards", at: source["❷"]), .notActedUpon("escalation", at: source["❸"]),
             ]
         )
         let configuration = try #require(loaded.configuration)

@@ -65,7 +65,7 @@ import Testing
         )
         expected.load = LoadRule(
             url: "http://p",
-            load: LoadRule.Reading(query: "busy", above: 80),
+            loads: [LoadRule.Reading(query: "busy", above: 80)],
             unless: LoadRule.Reading(query: "bad", above: 0)
         )
         expected.flapChanges = 9

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Glibc
+import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 
@@ -23,7 +24,7 @@ struct Logs: AsyncParsableCommand {
     var lines = 100
 
     @Option(help: "How lines are shown. (values: text, json)")
-    var format = Serve.LogFormat.text
+    var format = LogSettings.Format.text
 
     @OptionGroup var configuration: ConfigurationOption
 

@@ -27,18 +27,13 @@ struct Serve: AsyncParsableCommand {
             """
     )
 
-    enum LogFormat: String, ExpressibleByArgument, CaseIterable {
-        case text
-        case json
-    }
-
     @Argument(help: "Runbooks that may start, besides those of the configuration.")
     var files: [String] = []
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(help: "How the log is written. (values: text, json)")
-    var format = LogFormat.text
+    @Option(help: "How the log is written, whatever 'logging:' says.")
+    var format: LogSettings.Format?
 
     @Option(
         name: .customLong("log"),
@@ -48,11 +43,14 @@ struct Serve: AsyncParsableCommand {
 
     func run() async throws {
         KeptMemory.begin()
-        let log = try self.openLog()
         let files = ServiceFiles(configuration: self.configuration, runbooks: self.files)
         let firstState = files.firstState()
         let configuration = try files.loadConfiguration()
         let runbooks = try files.runbooks(of: configuration)
+        try self.prepareLog(configuration)
+        let target = LogTarget()
+        target.adopt(self.logging(configuration))
+        let log = LogBook { target.write($0) }
         let engine: Engine
         do throws(EngineError) {
             engine = try Engine.open(configuration)
@@ -85,7 +83,12 @@ struct Serve: AsyncParsableCommand {
                 source: WatchDaemon.Source(
                     loaded: firstState,
                     state: { files.state },
-                    load: { try files.load() }
+                    load: {
+                        let loaded = try files.load()
+                        try self.prepareLog(loaded.0)
+                        return loaded
+                    },
+                    adopted: { target.adopt(self.logging($0)) }
                 ),
                 giveUp: { reason in
                     Terminal.say("\(reason); the watch ends, and the next 'selfheal serve' goes on with its runs")
@@ -105,18 +108,20 @@ struct Serve: AsyncParsableCommand {
         }
     }
 
-    private func openLog() throws -> LogBook {
-        let target: LogTarget
+    /// Options go before the configuration.
+    private func logging(_ configuration: SelfhealConfiguration) -> LogSettings {
+        var settings = configuration.logging
+        settings.format = self.format ?? settings.format
+        settings.file = self.logFile ?? settings.file
+        return settings
+    }
+
+    private func prepareLog(_ configuration: SelfhealConfiguration) throws {
         do throws(LogTarget.Failure) {
-            target = try LogTarget(path: self.logFile)
+            try LogTarget.prepare(self.logging(configuration))
         } catch {
             Terminal.say(error.text)
             throw ExitCode.weFailed
-        }
-        let isOnTerminal = self.logFile == nil && Terminal.usesColour(on: STDOUT_FILENO)
-        let text = LogText(format: self.format, usesColour: isOnTerminal)
-        return LogBook { entries in
-            target.write(entries.map { text.line(for: $0) + "\n" }.joined())
         }
     }
 

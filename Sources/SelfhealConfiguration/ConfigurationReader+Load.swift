@@ -1,0 +1,102 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunPlan
+import RunVocabulary
+import RunbookSource
+import RunbookYAML
+
+/// When the cluster has too much to do: `watch.load`, `monitoring.load_aware_thresholds` and `recovery.load_sensitive_recovery` make one rule.
+extension ConfigurationReader {
+    /// What these sections say, until all of them are read.
+    struct LoadWords {
+        /// Whether `watch.load` is there, right or wrong.
+        fileprivate var hasSource = false
+        fileprivate var url: String?
+        fileprivate var query: String?
+        fileprivate var above: Spanned<Int>?
+        fileprivate var unless: LoadRule.Reading?
+        fileprivate var cpu: Int?
+        fileprivate var memory: Int?
+        /// The first section that cannot do without a source.
+        fileprivate var asker: Spanned<String>?
+    }
+
+    /// In percent.
+    private static let usualLoad = 80
+    private static let numbers = 0...1_000_000_000
+
+    func load(_ watch: inout MappingReader, _ words: inout LoadWords) {
+        words.hasSource = watch.keySpan("load") != nil
+        watch.section("load") { load, _ in
+            words.url = load.requiredText("url", because: "the address of a Prometheus server")?.value
+            words.query = load.text("query")?.value
+            words.above = load.int("above", in: Self.numbers)
+            load.section("unless") { unless, _ in
+                let query = unless.requiredText("query", because: "what Prometheus is asked, which gives one number")
+                _ = unless.require("above", because: "the number above which it counts")
+                if let above = unless.int("above", in: Self.numbers), let query {
+                    words.unless = LoadRule.Reading(query: query.value, above: above.value)
+                }
+            }
+        }
+    }
+
+    func loadAwareThresholds(_ monitoring: inout MappingReader, _ settings: inout WatchSettings, _ words: inout LoadWords) {
+        monitoring.section("load_aware_thresholds") { thresholds, key in
+            words.cpu = thresholds.int("cpu_threshold", in: 1...100)?.value
+            words.memory = thresholds.int("memory_threshold", in: 1...100)?.value
+            words.asker = words.cpu == nil && words.memory == nil ? nil : key
+            if let latency = thresholds.int("network_latency_ms", in: 0...60_000) {
+                settings.timeout = settings.timeout + Milliseconds(Int64(latency.value))
+                if settings.timeout >= settings.every {
+                    self.sink.report(
+                        .lookLongerThanInterval(settings.timeout, settings.every, at: latency.span, interval: nil)
+                    )
+                }
+            }
+        }
+    }
+
+    func loadSensitiveRecovery(_ recovery: inout MappingReader, _ words: inout LoadWords) {
+        recovery.section("load_sensitive_recovery") { section, key in
+            self.expect("graceful_recovery", is: true, &section, because: "quorums and replicas in sync are always kept")
+            let threshold = section.int("load_threshold", in: 1...100)
+            let partitions = section.int("partition_threshold", in: Self.numbers)
+            guard section.bool("check_cluster_load")?.value ?? true else {
+                return
+            }
+            if let threshold, let above = words.above {
+                self.sink.report(.sameMeaning("load_threshold", "above", at: threshold.span, first: above.span))
+            }
+            words.asker = words.asker ?? key
+            words.above = words.above ?? threshold
+            let metric = partitions == nil ? "underminisrpartitioncount" : "underreplicatedpartitions"
+            let query = "sum(kafka_server_replicamanager_\(metric))"
+            words.unless = words.unless ?? LoadRule.Reading(query: query, above: partitions?.value ?? 0)
+        }
+    }
+
+    /// What is not said is asked of the brokers' hosts, by the names of Prometheus's node exporter.
+    func loadRule(_ words: LoadWords, _ inventory: Inventory) -> LoadRule? {
+        if let asker = words.asker, !words.hasSource {
+            let cure = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"
+            self.sink.report(.lacking("somebody who measures the load", for: asker, help: cure))
+        }
+        guard let url = words.url else {
+            return nil
+        }
+        let brokers = inventory.nodes.filter { $0.roles.contains("kafka_broker") }
+        let hosts = Set((brokers.isEmpty ? inventory.nodes : brokers).map(\.host)).sorted()
+        let ours = "instance=~\"(\(hosts.joined(separator: "|")))(:[0-9]+)?\""
+        let cpu = "100 - 100 * avg by (instance) (rate(node_cpu_seconds_total{mode=\"idle\",\(ours)}[2m]))"
+        let memory = "100 - 100 * node_memory_MemAvailable_bytes{\(ours)} / node_memory_MemTotal_bytes"
+        let loads = [
+            LoadRule.Reading(query: words.query ?? "avg(\(cpu))", above: words.above?.value ?? Self.usualLoad),
+            words.cpu.map { LoadRule.Reading("the CPU use of the busiest host", query: "max(\(cpu))", above: $0) },
+            words.memory.map { LoadRule.Reading("the memory use of the fullest host", query: "max(\(memory))", above: $0) },
+        ]
+        return LoadRule(url: url, loads: loads.compactMap { $0 }, unless: words.unless)
+    }
+}

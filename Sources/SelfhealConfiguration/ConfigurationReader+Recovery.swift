@@ -1,0 +1,123 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunPlan
+import RunVocabulary
+import RunbookSource
+import RunbookYAML
+
+/// `recovery:` and `multi_datacenter:`, which say in other tools' words what limits and shipped runbooks do here.
+extension ConfigurationReader {
+    /// The steps of `zookeeper_quorum_loss` where data must be rebuilt, in their order.
+    private static let emergencyProcedures = [
+        "stop_kafka_brokers", "backup_zk_data", "restore_zk_quorum", "validate_cluster_state", "restart_kafka_brokers",
+    ]
+    /// What `multi_dc_failover` always looks at.
+    private static let failoverChecks = ["network_connectivity", "data_replication_lag", "consumer_group_state"]
+
+    func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadWords) {
+        root.section("recovery") { recovery, _ in
+            // These make our own limits no wider than they are.
+            if let attempts = recovery.int("max_attempts", in: 1...WatchSettings.limitCeiling) {
+                site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
+            }
+            if let delay = recovery.int("initial_delay_seconds", in: 0...86_400) {
+                site.watch.cooldown = max(site.watch.cooldown, .seconds(Int64(delay.value)))
+            }
+            for action in recovery.texts("actions") ?? [] {
+                self.expect(action.value, isWatched: true, for: Spanned("actions", at: action.span), site)
+            }
+            self.cascade(&recovery, &site)
+            self.quorumLoss(&recovery, site)
+            self.loadSensitiveRecovery(&recovery, &load)
+        }
+    }
+
+    private func cascade(_ recovery: inout MappingReader, _ site: inout SelfhealConfiguration) {
+        let runbook = "cascade_failure"
+        recovery.section("cascade_failure_detection") { detection, key in
+            self.expect(runbook, isWatched: detection.bool("enabled")?.value ?? true, for: key, site)
+            let share = detection.int("threshold_percentage", in: 1...99).map { Spanned("\($0.value)", at: $0.span) }
+            self.give(share, to: "threshold_percentage", of: runbook, &site)
+            if let strategy = detection.text("response_strategy"), strategy.value != "conservative" {
+                detection.refuse(strategy, for: "response_strategy", known: ["conservative"])
+            }
+        }
+        recovery.section("conservative_recovery") { section, _ in
+            let reason = "brokers that start together overload those that are left"
+            self.expect("sequential_recovery", is: true, &section, because: reason)
+            for name in ["inter_recovery_delay", "validation_timeout"] {
+                self.give(section.seconds(name), to: name, of: runbook, &site)
+            }
+        }
+    }
+
+    private func quorumLoss(_ recovery: inout MappingReader, _ site: SelfhealConfiguration) {
+        recovery.section("zookeeper") { section, key in
+            let isOn = section.bool("quorum_loss_detection")?.value ?? true
+            self.expect("zookeeper_quorum_loss", isWatched: isOn, for: key, site)
+            if let procedures = section.texts("emergency_procedures"), procedures.map(\.value) != Self.emergencyProcedures {
+                let help =
+                    "'zookeeper_quorum_loss' does \(Self.emergencyProcedures.joined(separator: ", ")); other steps belong into a copy of it"
+                let span = section.keySpan("emergency_procedures") ?? key.span
+                self.sink.report(.notKept("emergency_procedures", at: span, help: help))
+            }
+        }
+    }
+
+    func datacenters(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
+        let runbook = "multi_dc_failover"
+        root.section("multi_datacenter") { section, _ in
+            section.section("failover") { failover, key in
+                self.expect(runbook, isWatched: true, for: key, site)
+                self.expect("automatic", is: false, &failover, because: "a failover can lose records, so people decide")
+                self.give(failover.seconds("detection_threshold"), to: "detection_threshold", of: runbook, &site)
+                for check in failover.texts("validation_checks") ?? [] where !Self.failoverChecks.contains(check.value) {
+                    failover.refuse(check, for: "validation_checks", known: Self.failoverChecks)
+                }
+            }
+            section.section("coordination") { coordination, _ in
+                self.skip(["coordination_service"], &coordination)
+                for name in ["primary", "secondary"] {
+                    let datacenter = coordination.text("\(name)_dc")
+                    self.give(datacenter, to: name, of: runbook, &site)
+                    self.give(datacenter, to: name, of: "multi_dc_failback", &site)
+                }
+            }
+        }
+    }
+
+    /// A runbook is known by the name of its file here, where no other file is read.
+    private func expect(_ runbook: String, isWatched: Bool, for key: Spanned<String>, _ site: SelfhealConfiguration) {
+        let isThere = site.watchedRunbooks.contains { path in
+            ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
+        }
+        if isWatched, !isThere {
+            let cure = "what heals is a runbook: add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
+            self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: cure))
+        } else if !isWatched, isThere {
+            let cure = "it is switched off here, and '\(runbook)' is watched: take that out of 'watch: { runbooks: … }'"
+            self.sink.report(.notKept(key.value, at: key.span, help: cure))
+        }
+    }
+
+    private func give(_ value: Spanned<String>?, to name: String, of runbook: String, _ site: inout SelfhealConfiguration) {
+        guard let value else {
+            return
+        }
+        if let first = site.defaults.first(where: { $0.runbook.value == runbook && $0.name.value == name }) {
+            self.sink.report(.sameMeaning(name, "defaults.\(runbook).\(name)", at: value.span, first: first.value.span))
+        }
+        site.defaults.append(
+            GivenDefault(runbook: Spanned(runbook, at: value.span), name: Spanned(name, at: value.span), value: value)
+        )
+    }
+}
+
+extension MappingReader {
+    /// A number of seconds, as a duration is written.
+    fileprivate mutating func seconds(_ key: String) -> Spanned<String>? {
+        self.int(key, in: 1...86_400).map { Spanned("\($0.value)s", at: $0.span) }
+    }
+}

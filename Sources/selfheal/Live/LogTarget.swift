@@ -1,0 +1,93 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+import SelfhealConfiguration
+import SelfhealDaemon
+import Synchronization
+
+/// Where the log goes: standard output, or a file that may be moved away at any time.
+///
+/// Whoever rotates it moves it, and the next line begins a new one of the same name; no signal is needed. With a limit we do that ourselves.
+final class LogTarget: Sendable {
+    struct Failure: Error {
+        let text: String
+    }
+
+    /// Apart from the file, so that whoever changes them waits for no disk and no pipe.
+    private let settings = Mutex(LogSettings())
+    private let file = Mutex<Int32?>(nil)
+
+    /// Makes sure that a log could be written so, by beginning its file.
+    static func prepare(_ settings: LogSettings) throws(Failure) {
+        guard let path = settings.file else {
+            return
+        }
+        mkdir(TextFile.folder(of: path), 0o750)
+        guard let file = self.open(path) else {
+            throw Failure(text: "the log cannot be written to '\(path)': \(String(cString: strerror(errno)))")
+        }
+        close(file)
+    }
+
+    func adopt(_ settings: LogSettings) {
+        self.settings.withLock { $0 = settings }
+    }
+
+    func write(_ entries: [LogEntry]) {
+        let settings = self.settings.withLock { $0 }
+        let look = LogText(
+            format: settings.format,
+            usesColour: settings.file == nil && Terminal.usesColour(on: STDOUT_FILENO)
+        )
+        let text = entries.filter { settings.level.admits($0.level) }.map { look.line(for: $0) + "\n" }.joined()
+        guard let path = settings.file else {
+            Terminal.write(text, to: STDOUT_FILENO)
+            return
+        }
+        self.file.withLock { file in
+            Self.rotate(path, settings)
+            // As long as there can be no new one, the old one goes on.
+            if !Self.isSame(path, file), let fresh = Self.open(path) {
+                _ = file.map(close)
+                file = fresh
+            }
+            Terminal.write(text, to: file ?? STDOUT_FILENO)
+        }
+    }
+
+    /// A full file becomes `PATH.1`, that one `PATH.2`, and the last one goes.
+    private static func rotate(_ path: String, _ settings: LogSettings) {
+        var status = stat()
+        guard let limit = settings.limitBytes, stat(path, &status) == 0, status.st_size >= limit else {
+            return
+        }
+        for number in (1..<settings.backups).reversed() {
+            rename("\(path).\(number)", "\(path).\(number + 1)")
+        }
+        rename(path, "\(path).1")
+    }
+
+    private static func open(_ path: String) -> Int32? {
+        let file = Glibc.open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0o640)
+        return file < 0 ? nil : file
+    }
+
+    private static func isSame(_ path: String, _ file: Int32?) -> Bool {
+        var (named, open) = (stat(), stat())
+        guard let file, stat(path, &named) == 0, fstat(file, &open) == 0 else {
+            return false
+        }
+        return named.st_ino == open.st_ino && named.st_dev == open.st_dev
+    }
+}
+
+extension LogSettings.Level {
+    fileprivate func admits(_ level: LogEntry.Level) -> Bool {
+        switch self {
+        case .debug, .info: true
+        case .warning: level != .info
+        case .error: level == .error
+        }
+    }
+}
