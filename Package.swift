@@ -102,7 +102,7 @@ let package = Package(
         ),
 
         pure("RunReplay", ["RunVocabulary", "RunPlan", "RunCore"]),
-        pure("RunVerifier", ["RunVocabulary", "RunPlan", "RunCore", "CELExpressions"]),
+        pure("RunVerifier", ["RunVocabulary", "RunPlan", "RunCore", "RunSimulator", "CELExpressions"]),
 
         // Ports: what the executor needs and the world implements.
         pure("RunPorts", ["RunVocabulary", "RunPlan", "RunCore"]),

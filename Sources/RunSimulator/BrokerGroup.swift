@@ -5,11 +5,12 @@ import RunVocabulary
 
 /// Pretend Kafka brokers and the partitions between them.
 ///
-/// Partition *p* of *n* brokers has its replicas on the brokers *p*, *p* + 1 and *p* + 2 (modulo *n*). A broker that came up is in sync
+/// The brokers of each datacenter are a cluster of their own. Partition *p* of *n* brokers has its replicas on the brokers *p*, *p* + 1 and *p* + 2 (modulo *n*). A broker that came up is in sync
 /// again when it has caught up. Brokers that run serve on while ZooKeeper has no quorum; one that starts then gives up.
 struct BrokerGroup: Hashable, Sendable {
     struct Broker: Hashable, Sendable {
         let name: NodeName
+        let datacenter: String
         var process: PretendProcess
         var isInSync: Bool
         /// Its disk was emptied, and it has not caught up since.
@@ -27,24 +28,40 @@ struct BrokerGroup: Hashable, Sendable {
         self.brokers = cluster.brokers.map { broker in
             Broker(
                 name: broker.name,
+                datacenter: broker.datacenter,
                 process: PretendProcess(broker.process == .up ? .up : .down),
                 isInSync: broker.process == .up
             )
         }
     }
 
+    /// The brokers of one datacenter.
+    func site(_ datacenter: String) -> BrokerGroup {
+        var site = self
+        site.brokers = self.brokers.filter { $0.datacenter == datacenter }
+        return site
+    }
+
+    /// Calls `body` with the brokers that have the replicas of a partition, and with how many partitions lie on just these.
+    private func eachPlacement(_ body: (_ hosts: [Broker], _ partitions: Int) -> Void) {
+        for site in Dictionary(grouping: self.brokers, by: \.datacenter).values {
+            for first in 0..<min(site.count, self.partitions) {
+                let hosts = (0..<min(Self.replicas, site.count)).map { site[(first + $0) % site.count] }
+                body(hosts, (self.partitions - first + site.count - 1) / site.count)
+            }
+        }
+    }
+
     /// The active one: any that runs; the first is taken.
-    var controller: Int? {
-        self.brokers.firstIndex { $0.process.isLively }
+    var controller: NodeName? {
+        self.brokers.first { $0.process.isLively }?.name
     }
 
     /// Partitions of which no copy is left on any disk.
     var lost: Int {
-        let count = self.brokers.count
-        let replicas = min(Self.replicas, count)
-        return (0..<self.partitions).count { partition in
-            replicas > 0 && (0..<replicas).allSatisfy { self.brokers[(partition + $0) % count].isEmptied }
-        }
+        var lost = 0
+        self.eachPlacement { hosts, partitions in lost += hosts.allSatisfy(\.isEmptied) ? partitions : 0 }
+        return lost
     }
 
     /// A broker has caught up with whoever leads; where all are empty, with nothing.
@@ -64,18 +81,16 @@ struct BrokerGroup: Hashable, Sendable {
     }
 
     var health: Health {
-        let count = self.brokers.count
-        let replicas = min(Self.replicas, count)
         var health = Health()
-        for partition in 0..<self.partitions where replicas > 0 {
-            let hosts = (0..<replicas).map { self.brokers[(partition + $0) % count] }
+        self.eachPlacement { hosts, partitions in
+            let replicas = hosts.count
             let alive = hosts.count { $0.process.isLively }
             // The last replica that runs is the leader, and by that in sync.
             let inSync = max(hosts.count { $0.process.isLively && $0.isInSync }, min(alive, 1))
-            health.underReplicated += inSync < replicas ? 1 : 0
-            health.offline += alive == 0 ? 1 : 0
-            health.atLeastInSync += inSync == Self.leastInSync && replicas > Self.leastInSync ? 1 : 0
-            health.underLeastInSync += inSync < Self.leastInSync && replicas >= Self.leastInSync ? 1 : 0
+            health.underReplicated += inSync < replicas ? partitions : 0
+            health.offline += alive == 0 ? partitions : 0
+            health.atLeastInSync += inSync == Self.leastInSync && replicas > Self.leastInSync ? partitions : 0
+            health.underLeastInSync += inSync < Self.leastInSync && replicas >= Self.leastInSync ? partitions : 0
         }
         return health
     }

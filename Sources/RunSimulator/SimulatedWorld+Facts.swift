@@ -141,14 +141,15 @@ extension SimulatedWorld {
         guard process.phase == .up else {
             return ["answered": .bool(false), "serving": .bool(false), "problem": .string("")]
         }
+        let site = self.group.site(self.group.brokers[index].datacenter)
         var facts: [String: Fact] = [
             "answered": .bool(true), "serving": .bool(true), "problem": .string(""),
-            "controller": .bool(self.group.controller == index), "latency": .span(Milliseconds(3)),
-            "cluster_id": .string(self.cluster.id),
-            "alive_brokers": .int(Int64(self.group.brokers.count { $0.process.isLively })),
+            "controller": .bool(site.controller == self.group.brokers[index].name), "latency": .span(Milliseconds(3)),
+            "cluster_id": .string(self.cluster.id), "broker_id": .int(Int64(index + 1)),
+            "alive_brokers": .int(Int64(site.brokers.count { $0.process.isLively })),
         ]
         if asked.contains(.replication) {
-            let health = self.group.health
+            let health = site.health
             facts["under_replicated"] = .int(Int64(health.underReplicated))
             facts["offline"] = .int(Int64(health.offline))
             facts["at_min_isr"] = .int(Int64(health.atLeastInSync))

@@ -45,7 +45,8 @@ package struct SimulatedWorld: Sendable {
     private var queue = EventQueue<Change>()
     private var notes: [Note] = []
 
-    package init(_ scenario: Scenario, seed: UInt64) {
+    /// The nodes that are `cutOff` have long been so: the others lead and replicate without them.
+    package init(_ scenario: Scenario, seed: UInt64, cutOff: [NodeName] = []) {
         self.inventory = scenario.cluster.inventory
         self.cluster = scenario.cluster
         self.durations = scenario.durations
@@ -55,6 +56,13 @@ package struct SimulatedWorld: Sendable {
         self.hosts = scenario.cluster.hosts.map { PretendProcess($0.process == .up ? .up : .down) }
         self.mishaps = scenario.mishaps
         self.answers = scenario.answers
+        for place in cutOff.compactMap({ self.place(of: $0) }) {
+            self.change(place) { $0.isCut = true }
+            if case .broker(let index) = place {
+                self.group.brokers[index].isInSync = false
+                self.plan(.brokerCaughtUp(index: index, life: 0), after: self.durations.catchUp)
+            }
+        }
         self.ensemble.begin()
         self.settle()
         self.notes = []
@@ -82,7 +90,16 @@ package struct SimulatedWorld: Sendable {
         return self.notes
     }
 
-    private mutating func happen(_ change: Change) {
+    /// What it was about to do by itself, for whoever decides when.
+    mutating func takePlanned() -> [Change] {
+        var changes: [Change] = []
+        while let next = self.queue.take() {
+            changes.append(next.event)
+        }
+        return changes
+    }
+
+    mutating func happen(_ change: Change) {
         switch change {
         case .memberStarted(let index, let life):
             if self.ensemble.members[index].process.life == life {

@@ -88,6 +88,8 @@ struct DeskCard: Sendable {
     /// What of the world can make a difference to it from now on.
     private(set) var keeps = WorldKeeping.everything
     private let showsLeader: Bool
+    /// Whether anybody reads what a leader tells of the others.
+    private let showsFollowers: Bool
     /// How many texts are tried: one where nobody reads them.
     private let textCount: Int
     private let live: ObjectIdentifier
@@ -96,7 +98,8 @@ struct DeskCard: Sendable {
         self.outcome = desk.outcome
         let live = desk.machine.ahead(setting.view)
         self.live = ObjectIdentifier(live)
-        self.showsLeader = setting.view.reads(anyOf: ["mode"], from: live)
+        self.showsFollowers = setting.view.reads(anyOf: WorldRules.leaderFields, from: live)
+        self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.textCount =
             setting.view.reads(anyOf: Oracle.textFields, from: live) ? setting.oracle.texts.count : 1
         let rules = setting.rules
@@ -172,9 +175,10 @@ struct DeskCard: Sendable {
         switch ask {
         case .look(_, let order):
             let targets = order.targets.map { rules.index(of: $0) }
-            var isShared = false
-            if case .kafka = order.question {
-                isShared = true
+            let asksCluster = if case .kafka = order.question { true } else { false }
+            var others = asksCluster ? rules.brokers + rules.controllers : []
+            if case .zookeeper = order.question, self.showsFollowers {
+                others = rules.members
             }
             let options = setting.oracle.options(for: order.question)
             let ways = setting.oracle.combinations(for: order.question, targets: order.targets.count)
@@ -186,14 +190,14 @@ struct DeskCard: Sendable {
                 case .tcp: NodeState.processBits
                 case .http, .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
                 }
-            let mayLie = options == 1 || isShared
+            let mayLie = options == 1 || asksCluster
             self.questions.append(Question(words: order.question, targets: order.targets, live: self.live))
-            self.addLook(index, targets, (options, ways, texts), shown, isShared: isShared, mayLie: mayLie, setting)
-            return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: isShared)
+            self.addLook(index, targets, (options, ways, texts), shown, tellingOf: others, mayLie: mayLie, setting)
+            return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: asksCluster)
         case .observe(_, let nodes):
             let targets = nodes.map { rules.index(of: $0) }
             self.questions.append(Question(words: nil, targets: nodes, live: self.live))
-            self.addLook(index, targets, (1, 1, 1), NodeState.visibleBits, isShared: false, mayLie: true, setting)
+            self.addLook(index, targets, (1, 1, 1), NodeState.visibleBits, tellingOf: [], mayLie: true, setting)
             return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: false)
         case .act:
             self.addEdge(.began(ask: index))
@@ -237,16 +241,15 @@ struct DeskCard: Sendable {
         _ targets: [Int?],
         _ answers: (options: Int, ways: Int, texts: Int),
         _ shown: UInt16,
-        isShared: Bool,
+        tellingOf others: [Int],
         mayLie: Bool,
         _ setting: SearchSetting
     ) {
         var look = Look()
-        look.isShared = isShared
+        look.isShared = !others.isEmpty
         look.showsLeader = self.showsLeader
-        let others = isShared ? setting.rules.brokers + setting.rules.controllers : []
         for node in targets.compactMap({ $0 }) + others {
-            look.mask[node] = setting.rules.kinds[node] == .member || isShared ? shown : shown & NodeState.processBits
+            look.mask[node] = setting.rules.kinds[node] == .member || look.isShared ? shown : shown & NodeState.processBits
         }
         let variants = answers.ways * answers.texts
         if variants > 1 {

@@ -147,7 +147,8 @@ struct EventMaker: Sendable {
         var look = Look(question: UInt64(index) << 32 | UInt64(node.visible))
         switch question {
         case .zookeeper(let asked):
-            look = Look(question: look.question | 1 << 40 | Self.mask(asked, ZooKeeperQuestion.allCases) << 44)
+            let followers = node.role == .leading ? UInt64(self.rules.followers(world)) : 0
+            look = Look(question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperQuestion.allCases) << 44)
         case .kafka(let asked):
             look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaQuestion.allCases) << 44)
             // A broker tells of the others, too.
@@ -186,13 +187,22 @@ extension PropertyRules {
         let reports = rules.kinds.indices.map { index in
             ProbeReport(target: rules.name(index), facts: rules.observedFacts(of: index, world[index]))
         }
-        return self.nevers.filter { $0.isAboutTruth && act.step.steps.contains($0.step) }.compactMap { never in
+        return self.truthFindings(act, machine, seeing: reports) { rules.trouble(in: world) }
+    }
+
+    func truthFindings(
+        _ act: Act,
+        _ machine: RunMachine,
+        seeing reports: [ProbeReport],
+        trouble: () -> String
+    ) -> [Finding] {
+        self.nevers.filter { $0.isAboutTruth && act.step.steps.contains($0.step) }.compactMap { never in
             switch machine.verdict(on: never.condition, seeing: reports) {
             case .holds: nil
             case .fails:
                 Finding(
                     property: never.property,
-                    text: "in truth the condition did not hold: \(rules.trouble(in: world))"
+                    text: "in truth the condition did not hold: \(trouble())"
                 )
             case .unknown(let reason): Finding(property: never.property, text: "it cannot be told: \(reason)")
             }

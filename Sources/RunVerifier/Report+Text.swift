@@ -26,6 +26,7 @@ extension VerificationReport {
             case .violated(let reason, let trace):
                 lines.append("✗ \(item.text)")
                 lines += trace.map { self.lines(of: $0) } ?? []
+                lines += trace?.otherwiseSimulated.map { ["      in the simulator this way goes otherwise: \($0)"] } ?? []
                 lines.append("    ✗ \(reason)")
             }
         }
@@ -194,6 +195,7 @@ extension VerificationReport.Item {
             members.append(JSONMember("reason", .string(reason)))
             if let trace {
                 members.append(JSONMember("trace", .array(trace.lines.map(\.json))))
+                members.append(JSONMember("replays_in_simulator", .bool(trace.otherwiseSimulated == nil)))
             }
         }
         return .object(members)

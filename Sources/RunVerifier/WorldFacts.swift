@@ -8,6 +8,10 @@ import RunVocabulary
 /// What a probe would see, by the field names of `ResultTypes`; what it could not see is left out.
 extension WorldRules {
     static let silence: [String: Fact] = ["problem": .string("timed out")]
+    /// Time is reduced to order: who answers does so at once.
+    private static let latency = Fact.span(Milliseconds(1))
+    /// What only a leader tells, of all members.
+    static let leaderFields: Set<String> = ["synced_followers", "quorum_size"]
 
     func facts(
         of index: Int,
@@ -20,7 +24,13 @@ extension WorldRules {
         }
         switch (question, self.kinds[index]) {
         case (.tcp, _): return Self.portFacts(node)
-        case (.zookeeper(let ask), .member): return self.zookeeperFacts(node, ask)
+        case (.zookeeper(let ask), .member): 
+            var facts = self.zookeeperFacts(index, node, ask)
+            if ask.contains(.mntr), facts["mode"] == .string("leader") {
+                facts["synced_followers"] = .int(Int64(self.followers(world)))
+                facts["quorum_size"] = .int(Int64(self.members.count { self.isVoter($0) }))
+            }
+            return facts
         case (.kafka(let ask), .broker): return self.kafkaFacts(index, node, ask, world)
         case (.kafka(let ask), .host) where self.controllers.contains(index):
             return self.controllerFacts(index, node, ask, world)
@@ -38,7 +48,7 @@ extension WorldRules {
         }
         switch self.kinds[index] {
         case .member:
-            var facts = self.zookeeperFacts(node, [.srvr])
+            var facts = self.zookeeperFacts(index, node, [.srvr])
             facts = facts.filter { ResultTypes.observedFieldNames.contains($0.key) }
             facts["health"] = .string(facts["serving"] == .bool(true) ? "up" : "down")
             return facts
@@ -56,7 +66,9 @@ extension WorldRules {
 
     private static func portFacts(_ node: NodeState) -> [String: Fact] {
         let isOpen = node.phase == .up
-        return ["open": .bool(isOpen), "answered": .bool(isOpen), "problem": .string("")]
+        var facts: [String: Fact] = ["open": .bool(isOpen), "answered": .bool(isOpen), "problem": .string("")]
+        facts["latency"] = isOpen ? Self.latency : nil
+        return facts
     }
 
     // MARK: ZooKeeper
@@ -64,7 +76,7 @@ extension WorldRules {
     private static let znodes: Int64 = 137
     private static let emptyTree: Int64 = 5
 
-    private func zookeeperFacts(_ node: NodeState, _ asked: [ZooKeeperQuestion]) -> [String: Fact] {
+    private func zookeeperFacts(_ index: Int, _ node: NodeState, _ asked: [ZooKeeperQuestion]) -> [String: Fact] {
         let ask = asked.isEmpty ? [.srvr] : asked
         var facts: [String: Fact] = ["problem": .string("")]
         if ask.contains(.diskEpoch) {
@@ -80,12 +92,15 @@ extension WorldRules {
         let isServing = node.phase == .up && node.role != .looking
         facts["answered"] = .bool(node.phase == .up)
         facts["serving"] = .bool(isServing)
-        facts["mode"] = .string(isServing ? (node.role == .leading ? "leader" : "follower") : "")
+        let mode = node.role == .leading ? "leader" : self.isVoter(index) ? "follower" : "observer"
+        facts["mode"] = .string(isServing ? mode : "")
+        facts["latency"] = node.phase == .up ? Self.latency : nil
         guard isServing else {
             return facts
         }
         facts["zxid"] = .int(node.zxid)
         facts["epoch"] = .int(Int64(node.epoch))
+        facts["version"] = .string("3.8.4")
         facts["node_count"] = .int(node.isForked ? Self.emptyTree : Self.znodes)
         if ask.contains(.clusterID) {
             facts["cluster_id"] = .string(node.isForked ? "" : self.inventory.clusterID)
@@ -104,9 +119,11 @@ extension WorldRules {
         guard node.phase == .up else {
             return ["answered": .bool(false), "serving": .bool(false), "problem": .string("")]
         }
+        let alive = self.site(of: index).filter { world[$0].isLively }
         var facts: [String: Fact] = [
-            "answered": .bool(true), "serving": .bool(true), "problem": .string(""),
-            "controller": .bool(self.brokers.first { world[$0].isLively } == index),
+            "answered": .bool(true), "serving": .bool(true), "problem": .string(""), "latency": Self.latency,
+            "controller": .bool(alive.first == index), "alive_brokers": .int(Int64(alive.count)),
+            "broker_id": .int(Int64(self.inventory.nodes[index].id ?? index)),
             "cluster_id": .string(self.inventory.clusterID),
         ]
         if asked.contains(.replication) {
@@ -133,11 +150,11 @@ extension WorldRules {
             return ["answered": .bool(false), "serving": .bool(false), "problem": .string("")]
         }
         guard let leader = self.leadingController(world) else {
-            return ["answered": .bool(true), "problem": .string("the controllers have no leader")]
+            return ["answered": .bool(true), "problem": .string("the controllers have no leader"), "latency": Self.latency]
         }
         var facts: [String: Fact] = [
             "answered": .bool(true), "serving": .bool(true), "problem": .string(""),
-            "controller": .bool(leader == index),
+            "controller": .bool(leader == index), "latency": Self.latency,
         ]
         if asked.contains(.quorum) {
             facts.merge(self.quorumFacts(world)) { $1 }
@@ -162,10 +179,14 @@ extension WorldRules {
         ]
     }
 
+    /// The brokers of its datacenter, which are a cluster of their own.
+    private func site(of broker: Int) -> [Int] {
+        self.brokers.filter { self.inventory.nodes[$0].datacenter == self.inventory.nodes[broker].datacenter }
+    }
+
     /// The brokers that have the replicas of each partition: one begins at each broker, and goes on with the next ones of the same datacenter.
     func partitions(of broker: Int) -> [[Int]] {
-        let place = self.inventory.nodes[broker].datacenter
-        let brokers = self.brokers.filter { self.inventory.nodes[$0].datacenter == place }
+        let brokers = self.site(of: broker)
         let replicas = min(3, brokers.count)
         return brokers.indices.map { first in (0..<replicas).map { brokers[(first + $0) % brokers.count] } }
     }

@@ -155,6 +155,11 @@ struct WorldRules: Sendable {
         self.members.first { world[$0].role == .leading }
     }
 
+    /// How many voters follow.
+    func followers(_ world: AbstractWorld) -> Int {
+        self.voters.count { world[$0].role == .following }
+    }
+
     /// Whether a broker that starts finds whom it registers with: ZooKeeper, KRaft controllers, or what is not part of this world.
     private func hasLeaders(_ world: AbstractWorld) -> Bool {
         (self.members.isEmpty || self.leader(world) != nil)
@@ -209,8 +214,7 @@ struct WorldRules: Sendable {
             world[index].role = .looking
         }
         let isLed = self.leader(world) != nil
-        let following = self.voters.count { world[$0].role == .following }
-        if !isLed || following + 1 < self.needed {
+        if !isLed || self.followers(world) + 1 < self.needed {
             for index in self.members {
                 world[index].role = .looking
             }

@@ -113,13 +113,13 @@ extension VerificationReport {
         return nil
     }
 
-    /// Every trace was carried out again by a fresh machine and came to the same finding.
+    /// Every trace was carried out again by a fresh machine, and in the simulator, and came to the same finding.
     var areTracesReal: Bool {
         self.items.allSatisfy { item in
             guard case .violated(_, let trace?) = item.verdict else {
                 return true
             }
-            return trace.isFaithful && trace.isConfirmed && trace.lines.count < Trace.lineLimit
+            return trace.isFaithful && trace.isConfirmed && trace.otherwiseSimulated == nil && trace.lines.count < Trace.lineLimit
         }
     }
 }

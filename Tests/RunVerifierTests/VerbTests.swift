@@ -193,7 +193,7 @@ import Testing
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
         let walked = try prover.verification(of: Self.undoing()).walkedAgain(every: 3)
         #expect(walked.ways > 20)
-        #expect(walked.differing == 0)
+        #expect(walked.differing.first == nil)
     }
 
     @Test func `people who only agree never refuse`() throws {
@@ -265,10 +265,12 @@ import Testing
 }
 
 // Goal: a step that is looked up is the machine's own.
-// Method: walk the ways to states of the search again with a fresh machine in a fresh world, and compare at every step.
+// Method: walk the ways to states of the search again with a fresh machine in a fresh world, and in the simulator's, and compare at every step.
 @Suite struct PackedStepTests {
     @Test(arguments: [
         ("zookeeper_quorum_loss", 97), ("multi_dc_failover", 23), ("rolling_restart_kafka", 5), ("cascade_failure", 71),
+        ("restart_service", 29), ("rolling_restart_zookeeper", 3), ("zookeeper_member_lost", 3), ("kraft_quorum_loss", 29),
+        ("under_replicated_partitions", 7), ("broker_disk_full", 71), ("multi_dc_failback", 71),
     ])
     func `a fresh machine is everywhere what the search had it to be`(runbook: String, stride: Int) throws {
         var prover = MutantTests.prover(runbook)
@@ -278,7 +280,7 @@ import Testing
         prover.assumptions.stateLimit = 20_000
         let found = try prover.verification(of: Prover.shipped(runbook)).walkedAgain(every: stride)
         #expect(found.ways > 200)
-        #expect(found.differing == 0)
+        #expect(found.differing.first == nil)
     }
 
     // Goal: a lie is the same one in the search, which forgets what nobody reads of members, and in the way that is shown.

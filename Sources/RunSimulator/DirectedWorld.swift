@@ -1,0 +1,142 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+import RunbookSource
+
+/// The simulator's world without its clock: what it would do by itself sooner or later happens when it is told to.
+///
+/// A way that the verifier found is an order of events, and is played here in that order. What the physics have not planned cannot be ordered.
+package struct DirectedWorld: Sendable {
+    package enum Cue: Hashable, Sendable {
+        case hasStarted(NodeName)
+        /// The winner is named where any might have the newest data.
+        case election(winner: NodeName?)
+        case joins(NodeName)
+        case catchesUp(NodeName)
+    }
+
+    private var world: SimulatedWorld
+    private var planned: [SimulatedWorld.Change] = []
+    /// Whether data was lost or forked.
+    package private(set) var isHarmed = false
+
+    /// Takes a beginning for each node, in the order of the inventory.
+    package init(_ inventory: Inventory, _ beginnings: [NodeBeginning]) {
+        var scenario = Scenario(name: "directed", span: .wholeFile(""))
+        scenario.cluster.id = inventory.clusterID
+        for (node, beginning) in zip(inventory.nodes, beginnings) {
+            scenario.cluster.add(node, beginning)
+        }
+        // One partition begins at each broker.
+        let sites = Dictionary(grouping: scenario.cluster.brokers, by: \.datacenter)
+        scenario.cluster.partitions = sites.values.map(\.count).max() ?? 0
+        let cut = zip(inventory.nodes, beginnings).filter { $1 == .cut }.map(\.0.name)
+        self.world = SimulatedWorld(scenario, seed: 0, cutOff: cut)
+        self.takeStock()
+    }
+
+    package func facts(of node: NodeName, asking question: ProbeOrder.Question) -> [String: Fact] {
+        self.world.facts(of: node, asking: question)
+    }
+
+    package func observedFacts(of node: NodeName) -> [String: Fact] {
+        var facts = self.world.observedFacts(of: node)
+        facts["health"] = facts["serving"].map { .string($0 == .bool(true) ? "up" : "down") }
+        return facts
+    }
+
+    package func isUp(_ node: NodeName) -> Bool {
+        self.phase(of: node) == .up
+    }
+
+    package func isDown(_ node: NodeName) -> Bool {
+        self.phase(of: node) == .down
+    }
+
+    private func phase(of node: NodeName) -> PretendProcess.Phase? {
+        self.world.place(of: node).map { self.world.process(at: $0).phase }
+    }
+
+    package mutating func strike(_ fault: Scenario.FaultKind, _ node: NodeName) {
+        self.world.strike(fault, [node])
+        self.takeStock()
+    }
+
+    package mutating func complete(_ act: Act) {
+        let place = act.target.flatMap { self.world.place(of: $0) }
+        let life = place.map { self.world.process(at: $0).life }
+        self.world.complete(act)
+        // A host that is started runs at once in a rehearsal; here it waits for its cue, too.
+        if case .host(let index) = place, self.world.hosts[index].phase == .up, self.world.hosts[index].life != life {
+            self.world.hosts[index].enter(.starting)
+        }
+        self.takeStock()
+    }
+
+    /// - Returns: whether the world was about to do that.
+    package mutating func follow(_ cue: Cue) -> Bool {
+        if case .hasStarted(let node) = cue, case .host(let index) = self.world.place(of: node) {
+            defer { self.world.hosts[index].enter(.up) }
+            return self.world.hosts[index].phase == .starting
+        }
+        guard let index = self.planned.lastIndex(where: { self.isMeant($0, by: cue) }) else {
+            return false
+        }
+        if case .election(let winner?) = cue, case .member(let member) = self.world.place(of: winner) {
+            self.world.ensemble.putAhead(member)
+        }
+        self.world.happen(self.planned.remove(at: index))
+        self.takeStock()
+        return true
+    }
+
+    private func isMeant(_ change: SimulatedWorld.Change, by cue: Cue) -> Bool {
+        switch (cue, change) {
+        case (.election, .ensemble(.election)): true
+        case (.hasStarted(let node), .memberStarted(let index, _)), (.joins(let node), .ensemble(.join(let index, _, _))):
+            self.world.place(of: node) == .member(index)
+        case (.hasStarted(let node), .brokerStarted(let index, _)), (.catchesUp(let node), .brokerCaughtUp(let index, _)):
+            self.world.place(of: node) == .broker(index)
+        default: false
+        }
+    }
+
+    private mutating func takeStock() {
+        self.planned += self.world.takePlanned()
+        self.isHarmed = self.world.takeNotes().contains(where: \.isHarm) || self.isHarmed
+    }
+}
+
+extension Ensemble {
+    /// Gives a member a write that no other has seen.
+    fileprivate mutating func putAhead(_ index: Int) {
+        var newest = self.members.compactMap(\.tree).max { $0.zxid < $1.zxid }
+        newest?.zxid += 1
+        self.members[index].tree = newest
+    }
+}
+
+extension Scenario.Cluster {
+    fileprivate mutating func add(_ node: Node, _ beginning: NodeBeginning) {
+        let process: Scenario.Process = beginning == .up || beginning == .cut ? .up : .down
+        if node.roles.contains("zookeeper") {
+            var member = Scenario.Member(name: node.name)
+            (member.process, member.isVoter) = (process, node.isVoter)
+            member.holding = beginning == .lost ? .lost : .intact
+            // The verifier's numbers, since its wrong answers are heard beside these.
+            (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
+            self.members.append(member)
+        } else if node.roles.contains("kafka_broker") {
+            var broker = Scenario.Broker(name: node.name)
+            (broker.process, broker.datacenter) = (process, node.datacenter)
+            self.brokers.append(broker)
+        } else {
+            var host = Scenario.Host(name: node.name, roles: node.roles)
+            host.process = process
+            self.hosts.append(host)
+        }
+    }
+}

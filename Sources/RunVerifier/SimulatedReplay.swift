@@ -1,0 +1,156 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunSimulator
+import RunVocabulary
+
+/// A way of the search, played by a run of its own in the simulator's world.
+///
+/// The two worlds share no physics. The way says what happens in which order, what people and programs say and which answer is wrong; what
+/// probes see of members and brokers, and whether data is harmed, the simulator says.
+struct SimulatedReplay {
+    private let setting: SearchSetting
+    private var desk: Desk
+    private var world: DirectedWorld
+    private var downByUs: Set<NodeName> = []
+    private var findings: [Finding] = []
+    /// Where it did not go as in the search; nothing more is played from there.
+    private(set) var parting: String?
+
+    init(_ setting: SearchSetting, world: AbstractWorld) {
+        self.setting = setting
+        self.desk = Desk(setting.binding)
+        let beginnings = setting.rules.kinds.enumerated().map { world[$0].beginning(as: $1) }
+        self.world = DirectedWorld(setting.binding.inventory, beginnings)
+    }
+
+    /// Whether the way so far ends with this property broken.
+    func breaks(_ property: Property) -> Bool {
+        guard self.parting == nil else {
+            return false
+        }
+        if let limit = self.setting.limited.first(where: { $0.property == property }) {
+            return limit.nodes.count { self.downByUs.contains(self.setting.rules.name($0)) } > limit.most
+        }
+        switch property {
+        case .noDataIsLostByUs: return self.world.isHarmed
+        case .everyPathEnds: return self.desk.outcome == nil
+        default: return self.findings.contains { $0.property == property }
+        }
+    }
+
+    /// Lets something happen in the world.
+    mutating func follow(_ move: Move) {
+        let rules = self.setting.rules
+        if case .fault(let fault, let node) = move {
+            self.world.strike(fault.simulated, rules.name(node))
+        }
+        if case .progress(let progress) = move, !self.world.follow(progress.cue(rules)) {
+            self.parting = self.parting ?? "it cannot be that \(rules.text(of: progress))"
+        }
+        self.downByUs = self.downByUs.filter { !self.world.isUp($0) }
+    }
+
+    /// Gives the run what `other` has just been given, as it is in this world.
+    mutating func follow(_ move: Move, _ event: Desk.Event, beside other: Desk) {
+        guard self.parting == nil else {
+            return
+        }
+        var event = event
+        self.findings = []
+        switch (move, event) {
+        case (.answer(_, _, let lie), .answer(let ask, let reports)):
+            let seen = reports.enumerated().map { $0 == lie?.target ? $1 : self.report(for: $1, self.desk.asks[ask]) }
+            event = .answer(ask, seen)
+        case (_, .ended(let ask, _, hasHappened: true)): self.desk.asks[ask].act.map { self.complete($0) }
+        case (_, .began(let ask)): self.findings = self.desk.asks[ask].act.map(self.truthFindings) ?? []
+        default: break
+        }
+        try? self.desk.handle(event, self.setting.properties)
+        self.findings += self.desk.findings
+        if !self.desk.waits(like: other) {
+            self.parting = "the run \(self.desk.whereabouts), where in the search it \(other.whereabouts)"
+        }
+    }
+
+    private mutating func complete(_ act: Act) {
+        if let node = act.target, [.stops, .restarts, .wipes].contains(act.effectClass), !self.world.isDown(node) {
+            self.downByUs.insert(node)
+        }
+        self.world.complete(act)
+    }
+
+    private func truthFindings(_ act: Act) -> [Finding] {
+        let reports = self.setting.binding.inventory.nodes.map { node in
+            ProbeReport(target: node.name, facts: self.world.observedFacts(of: node.name))
+        }
+        return self.setting.properties.truthFindings(act, self.desk.machine, seeing: reports) { "" }
+    }
+
+    private func report(for said: ProbeReport, _ ask: Desk.Ask) -> ProbeReport {
+        guard let node = said.target else {
+            return said
+        }
+        guard case .look(_, let order) = ask else {
+            return ProbeReport(target: node, facts: self.world.observedFacts(of: node))
+        }
+        switch order.question {
+        case .ssh, .http, .tls, .prometheus, .dns, .jmx, .kubernetes: return said
+        case .tcp, .zookeeper, .kafka:
+            // Consumers have physics in neither world.
+            let lag = said.facts.filter { $0.key.hasPrefix("lag_") }
+            return ProbeReport(target: node, facts: self.world.facts(of: node, asking: order.question).merging(lag) { $1 })
+        }
+    }
+}
+
+extension Desk {
+    /// Whether the same moves can come next, and mean the same.
+    fileprivate func waits(like other: Desk) -> Bool {
+        let asks = [self, other].map { desk in desk.asks.reduce(into: StateFingerprint()) { $1.mix(into: &$0) } }
+        return asks[0] == asks[1] && self.whereabouts == other.whereabouts && self.clocks == other.clocks
+            && self.machine.doubts.count == other.machine.doubts.count
+    }
+
+    fileprivate var whereabouts: String {
+        self.outcome.map { "ends \($0.rawValue)" } ?? "is at \(self.machine.stepsUnderWay.map { "'\($0)'" }.joined(separator: ", "))"
+    }
+}
+
+extension NodeState {
+    fileprivate func beginning(as kind: WorldRules.Kind) -> NodeBeginning {
+        guard self.phase == .down else {
+            return self.isCut ? .cut : .up
+        }
+        guard kind == .member, self.content < Self.wholeContent else {
+            return .down
+        }
+        return self.holdsData ? .behind : .lost
+    }
+}
+
+extension WorldRules.Fault {
+    fileprivate var simulated: Scenario.FaultKind {
+        switch self {
+        case .dies: .kill
+        case .losesItsData: .wipe
+        case .isCutOff: .cut
+        case .isBack: .heal
+        case .isStartedByOthers: .start
+        }
+    }
+}
+
+extension WorldRules.Progress {
+    fileprivate func cue(_ rules: WorldRules) -> DirectedWorld.Cue {
+        switch self {
+        case .starts(let node): .hasStarted(rules.name(node))
+        case .election: .election(winner: nil)
+        case .elects(let node): .election(winner: rules.name(node))
+        case .joins(let node): .joins(rules.name(node))
+        case .catchesUp(let node): .catchesUp(rules.name(node))
+        }
+    }
+}

@@ -1,0 +1,328 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// A run and a world, moved together as the search moved them, without any of its tables.
+struct TraceReplay {
+    private let explorer: Explorer
+    private var desk: Desk
+    private var world: AbstractWorld
+    private(set) var simulated: SimulatedReplay
+    private(set) var lines: [Trace.Line] = []
+    private(set) var path: [StepName] = []
+    private(set) var isFaithful = true
+    private(set) var findings: [Finding] = []
+    /// How far the clock is ahead of the time that is told: the search stretches deadlines.
+    private var stretch: Int64 = 0
+    /// When each step was entered, in the time that is told.
+    private var entered: [StepKey: Instant] = [:]
+
+    init(_ explorer: Explorer, world: AbstractWorld) {
+        self.explorer = explorer
+        self.desk = Desk(explorer.setting.binding)
+        self.world = world
+        self.simulated = SimulatedReplay(explorer.setting, world: world)
+        let unwell = explorer.setting.rules.kinds.indices.compactMap {
+            explorer.setting.rules.description(of: $0, in: world)
+        }
+        let text = unwell.isEmpty ? "every node is well" : unwell.joined(separator: "; ")
+        self.say("when it begins: \(text)", importance: 5)
+    }
+
+    mutating func compare(with state: Int) {
+        let isSame = self.explorer.setting.fingerprint(of: self.desk) == self.explorer.fingerprint(of: state)
+        let isWorldSame = self.explorer.settled(self.world, at: state) == self.explorer.world(of: state)
+        self.isFaithful = self.isFaithful && isSame && isWorldSame
+    }
+
+    mutating func follow(_ move: Move) {
+        let before = self.world
+        self.findings = []
+        var passing: Instant?
+        if case .deadline(let index) = move {
+            let moment = self.moment(of: self.desk.clocks.deadlines[index])
+            self.stretch = self.desk.now.milliseconds - moment.milliseconds
+            passing = moment
+        }
+        self.tell(move)
+        self.change(by: move)
+        self.findings += self.explorer.setting.findings(before, self.world)
+        guard !move.isOfTheWorld else {
+            self.simulated.follow(move)
+            return
+        }
+        if case .began(let ask) = move, case .act(let act) = self.desk.asks[ask] {
+            let rules = self.explorer.setting.rules
+            self.findings += self.explorer.setting.properties.truthFindings(act, self.desk.machine, rules, self.world)
+        }
+        var maker = EventMaker(self.explorer.setting)
+        let event = maker.event(for: move, at: self.desk, before)
+        do {
+            try self.desk.handle(event, self.explorer.setting.properties)
+        } catch {
+            self.isFaithful = false
+        }
+        self.simulated.follow(move, event, beside: self.desk)
+        if let passing {
+            self.stretch = self.desk.now.milliseconds - passing.milliseconds
+        }
+        self.findings += self.desk.findings
+        for note in self.desk.notes {
+            self.tell(note)
+        }
+    }
+
+    private var now: Instant {
+        Instant(milliseconds: self.desk.now.milliseconds - self.stretch)
+    }
+
+    /// When it passes by the runbook's own word.
+    private func moment(of deadline: RunMachine.Deadline) -> Instant {
+        let length = self.explorer.setting.lateness.length(of: deadline) ?? .zero
+        let start = deadline.step.flatMap { self.entered[$0] } ?? Instant(milliseconds: 0)
+        return max(self.now, start + length)
+    }
+
+    /// What the move does to the world.
+    private mutating func change(by move: Move) {
+        let rules = self.explorer.setting.rules
+        switch move {
+        case .fault(let fault, let node): rules.strike(fault, at: node, in: &self.world)
+        case .progress(let progress): rules.happen(progress, in: &self.world)
+        case .ended(let ask, let ending):
+            if ending.takesEffect {
+                self.complete(ask)
+            }
+        case .printed(let ask, _): self.complete(ask)
+        case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .told, .timer, .limit, .deadline,
+            .settled:
+            break
+        }
+    }
+
+    /// The act that was asked for takes effect.
+    private mutating func complete(_ ask: Int) {
+        let rules = self.explorer.setting.rules
+        if let act = self.desk.asks[ask].act, let node = act.target.flatMap({ rules.index(of: $0) }) {
+            rules.complete(act.effectClass, at: node, in: &self.world)
+        }
+    }
+
+    // MARK: Words
+
+    private mutating func say(
+        _ text: String,
+        line: StepPlaces.Spot? = nil,
+        importance: Int,
+        isBadLuck: Bool = false
+    ) {
+        self.lines.append(
+            Trace.Line(
+                at: self.now,
+                line: line?.line,
+                runbook: line?.runbook,
+                text: text,
+                isBadLuck: isBadLuck,
+                importance: importance
+            )
+        )
+    }
+
+    private func line(of key: StepKey) -> StepPlaces.Spot? {
+        self.explorer.setting.properties.places[key]
+    }
+
+    private mutating func tell(_ move: Move) {
+        switch move {
+        case .fault(let fault, let node):
+            self.say("\(self.explorer.setting.rules.name(node)) \(fault.text)", importance: 5, isBadLuck: true)
+        case .progress(let progress): self.say(self.explorer.setting.rules.text(of: progress), importance: 2)
+        case .resumed: self.say("the engine dies, and the run is taken up again", importance: 5, isBadLuck: true)
+        case .cancelled: self.say("a person cancels the run", importance: 5, isBadLuck: true)
+        case .answer(let ask, let variant, let lie): self.tellAnswer(ask, variant, lie)
+        case .began(let ask):
+            if case .act(let act) = self.desk.asks[ask] {
+                self.say("\(act.words) begins", line: self.line(of: act.step), importance: 4)
+            }
+        case .ended(let ask, let ending):
+            if ending != .done, let act = self.desk.asks[ask].act {
+                let isBadLuck = ![.doneBefore, .stopped, .unreachable, .neverSent, .unheard].contains(ending)
+                self.say(
+                    "\(act.words) \(ending.words)",
+                    line: self.line(of: act.step),
+                    importance: 5,
+                    isBadLuck: isBadLuck
+                )
+            }
+        case .printed(let ask, let text):
+            if let act = self.desk.asks[ask].act {
+                let words = "\(act.words) prints '\(self.explorer.setting.oracle.texts[text])'"
+                self.say(words, line: self.line(of: act.step), importance: 4)
+            }
+        case .granted: self.say("a person approves", line: self.openLine, importance: 4)
+        case .denied: self.say("a person says no", line: self.openLine, importance: 4)
+        case .told(_, let isDelivered):
+            if !isDelivered {
+                self.say("the notice gets lost", importance: 5, isBadLuck: true)
+            }
+        case .timer:
+            if !self.desk.machine.openGates.isEmpty {
+                self.say("nobody answers in time", line: self.openLine, importance: 4)
+            }
+        case .limit: self.say("its time is up", line: self.openLine, importance: 3)
+        case .deadline(let index):
+            let step = self.desk.clocks.deadlines[index].step
+            let whose = step.map { "the deadline of '\($0)'" } ?? "the run's deadline"
+            self.say("\(whose) passes", line: step.flatMap { self.line(of: $0) }, importance: 5)
+        case .settled(_, let happened):
+            self.say("a person settles that it \(happened ? "happened" : "did not happen")", importance: 4)
+        case .started: break
+        }
+    }
+
+    private var openLine: StepPlaces.Spot? {
+        self.desk.machine.stepsUnderWay.last.flatMap { self.line(of: $0) }
+    }
+
+    private mutating func tellAnswer(_ ask: Int, _ variant: Int, _ lie: Move.Lie?) {
+        let (rules, oracle) = (self.explorer.setting.rules, self.explorer.setting.oracle)
+        var targets: [NodeName] = []
+        if case .observe(_, let nodes) = self.desk.asks[ask] {
+            targets = nodes
+        }
+        if case .look(_, let order) = self.desk.asks[ask] {
+            targets = order.targets
+            let options = oracle.options(for: order.question)
+            let ways = oracle.combinations(for: order.question, targets: order.targets.count)
+            var rest = variant % ways
+            let text = variant < ways ? "" : ", and says '\(oracle.texts[variant / ways])'"
+            let words = (targets.isEmpty ? ["it"] : targets.map(\.text)).map { name in
+                defer { rest /= options }
+                return "\(name): \(oracle.text(rest % options, for: order.question))"
+            }
+            if options > 1 {
+                self.say(words.joined(separator: ", ") + text, line: self.openLine, importance: 3)
+            }
+        }
+        if let lie, let index = rules.index(of: targets[lie.target]) {
+            let guise = rules.guises(of: index, in: self.world)[lie.guise].text
+            let text = "wrongly seen: \(targets[lie.target]) \(guise)"
+            self.say(text, line: self.openLine, importance: 5, isBadLuck: true)
+        }
+    }
+
+    private mutating func tell(_ note: RunNote) {
+        switch note {
+        case .entered(let key, let verb, _):
+            self.path.append(key.step)
+            self.entered[key] = self.now
+            let importance = ["notify", "set", "finish", "choose", "pause"].contains(verb) ? 0 : 1
+            self.say("\(verb) '\(key)'", line: self.line(of: key), importance: importance)
+        case .left(let key, let outcome, let reason) where ![.succeeded, .skipped].contains(outcome):
+            let why = reason.map { ": \($0.prefix(120))" } ?? ""
+            self.say("'\(key)' \(outcome.rawValue)\(why)", line: self.line(of: key), importance: 3)
+        case .left(let key, .skipped, _): self.say("'\(key)' is skipped", line: self.line(of: key), importance: 1)
+        case .left, .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored:
+            break
+        }
+    }
+}
+
+extension Desk.Ask {
+    var act: Act? {
+        switch self {
+        case .act(let act), .running(let act, _), .inquiry(let act, _, _): act
+        case .look, .observe, .gate, .notice: nil
+        }
+    }
+}
+
+extension Act {
+    fileprivate var words: String {
+        "'\(self.summary)' on \(self.target?.text ?? "the engine's machine")"
+    }
+}
+
+extension Move.Ending {
+    fileprivate var words: String {
+        switch self {
+        case .done: "is done"
+        case .failed: "fails with exit status 1"
+        case .timedOut: "hangs until its time is up"
+        case .timedOutAfterwards: "is carried out, and hangs until its time is up"
+        case .doubtfulAndDone: "is carried out, and nobody hears of it"
+        case .doubtful: "is not carried out, and nobody hears of it"
+        case .unreachable: "is not sent: the host cannot be reached"
+        case .stopped: "is stopped"
+        case .neverSent: "was never sent"
+        case .doneBefore: "had been carried out"
+        case .unheard: "cannot be asked after"
+        }
+    }
+}
+
+extension WorldRules.Fault {
+    fileprivate var text: String {
+        switch self {
+        case .dies: "dies"
+        case .losesItsData: "dies and loses its data"
+        case .isCutOff: "is cut off"
+        case .isBack: "can be reached again"
+        case .isStartedByOthers: "is started by somebody else"
+        }
+    }
+}
+
+extension WorldRules {
+    func text(of progress: Progress) -> String {
+        switch progress {
+        case .starts(let index): "\(self.name(index)) has started"
+        case .election: "the members that run elect a leader"
+        case .elects(let index): "the members that run elect \(self.name(index))"
+        case .joins(let index): "\(self.name(index)) joins the leader"
+        case .catchesUp(let index): "\(self.name(index)) has caught up"
+        }
+    }
+
+    /// How much is not well; to have lost data counts for more than to be down.
+    func unwell(in world: AbstractWorld) -> Int {
+        self.kinds.indices.reduce(0) { sum, index in
+            let isLost = self.kinds[index] == .member && world[index].content < NodeState.wholeContent
+            return sum + (self.description(of: index, in: world) == nil ? 0 : isLost ? 2 : 1)
+        }
+    }
+
+    /// What is not well, in the words of a report.
+    func trouble(in world: AbstractWorld) -> String {
+        var all = self.kinds.indices.compactMap { self.description(of: $0, in: world) }
+        let starting = self.kinds.indices.filter { world[$0].phase == .starting && !world[$0].isCut }
+        all += starting.map { "\(self.name($0)) is starting" }
+        let leaderless = self.members.filter { world[$0].isLively && world[$0].role == .looking }
+        if !leaderless.isEmpty {
+            let names = leaderless.map { self.name($0).text }.joined(separator: ", ")
+            all.append("\(names) \(leaderless.count == 1 ? "runs and has" : "run and have") no leader yet")
+        }
+        return all.isEmpty ? "every node is well" : all.joined(separator: "; ")
+    }
+
+    /// Nothing for a node that is well.
+    func description(of index: Int, in world: AbstractWorld) -> String? {
+        let node = world[index]
+        if node.isCut {
+            return "\(self.name(index)) is cut off"
+        }
+        guard node.phase == .down else {
+            return nil
+        }
+        guard self.kinds[index] == .member else {
+            return "\(self.name(index)) is down"
+        }
+        if !node.holdsData {
+            return "\(self.name(index)) is down with an empty disk"
+        }
+        return "\(self.name(index)) is down\(node.content < 2 ? " and behind" : "")"
+    }
+}
