@@ -14,6 +14,34 @@ import Testing
     /// Numbers whose example is no text of a runbook, or too long for a page.
     static let shownInWords: Set<UInt16> = [100, 132, 133, 136, 302, 310, 311]
 
+    /// Where the example is wrong, for codes that no other test marks.
+    static let marks: [UInt16: String] = [
+        236: "order: ❶target.roles❶",
+        247: "❶brokr❶",
+        263: "❶settle❶:",
+        270: "❶never❶:",
+        406: "command: [❶kafka-topics.sh, --zookeeper, \"zk1:2181\", --list❶",
+        417: "in: ❶ensemble❶",
+        423: "id: ❶promote❶\n",
+        424: "id: ❶fence❶\n",
+        425: "id: ❶clear❶\n",
+        426: "id: ❶clear❶\n",
+        427: "command: [❶kafka-reassign-partitions.sh, --bootstrap-server, \"kafka1:9092\", --reassignment-json-file, plan.json, --execute❶",
+        428: "id: ❶pause_operator❶\n",
+        430: "-c, ❶\"echo ruok | nc localhost 2181\"❶",
+        433: "until: ❶size(results.filter(r, r.serving)) >= quorum(ensemble)❶",
+        434: "targets: ❶steps.look.results.filter(r, r.under_replicated > 0).map(r, r.target)❶",
+        436: "id: ❶bring_back❶\n",
+        438: "id: ❶look❶\n",
+        444: "condition: ❶size(ensemble.filter(n, n.serving)) < size(ensemble)❶",
+        446: "autonomy: ❶automatic❶",
+        460: "if_unknown: ❶restart❶",
+        461: "id: ❶hand_over❶\n",
+        462: "consecutive: ❶10❶",
+        463: "when: ❶steps.look.results.all(r, !r.serving)❶",
+        464: "step: ❶rest❶",
+    ]
+
     static let codes: [Diagnostic.Code] = {
         let files = (try? FileManager.default.contentsOfDirectory(atPath: folder.path())) ?? []
         return files.compactMap { Diagnostic.Code(String($0.dropLast(".md".count))) }
@@ -38,7 +66,12 @@ import Testing
             $0.components(separatedBy: "```")[0]
         }
         try #require(examples.count == 2, "the page has an example and a fix")
-        let wrong = compile(Self.completed(examples[0])).diagnostics
+        let mark = Self.marks[code.number]
+        let source = Self.completed(
+            mark.map { examples[0].replacing($0.replacing("❶", with: ""), with: $0) } ?? examples[0]
+        )
+        let wrong = compile(source).diagnostics
+        #expect(mark == nil || wrong.first?.span == source["❶"])
         #expect(wrong.map(\.code) == [code])
         #expect(wrong.allSatisfy { page.contains("*Severity: \($0.severity.rawValue)*") })
         let right = compile(Self.completed(examples[1]))

@@ -1,0 +1,32 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunbookCompiler
+import RunbookSource
+import TestSupport
+import Testing
+
+/// What a condition gives to its run.
+@Suite struct TriggerParameterTests {
+    @Test(arguments: [
+        ("node", "node: ❶size(nodes)❶"), ("node", "❶nod❶: nodes[0].name"), ("node", "node: nodes[0].❶nam❶"),
+        ("❶node❶", "{}"),
+    ])
+    func `a wrong one is one mistake, told where it stands`(declared: String, given: String) {
+        let source = MarkedSource(
+            """
+            runbook: tell
+            parameters: { \(declared): { type: string } }
+            targets: { nodes: { role: web } }
+            triggers:
+              - condition: nodes.exists(n, n.health == 'down')
+                parameters:
+                  \(given)
+            steps:
+              - id: tell
+                notify: { channels: [oncall], message: "${{ parameters.node }}" }
+            """
+        )
+        #expect(compile(source).diagnostics.map(\.span) == [source["❶"]])
+    }
+}
