@@ -55,7 +55,7 @@ extension IntegrationTests {
             return try self.write(text, "selfheal.yaml")
         }
 
-        private static func freePorts(_ count: Int) throws -> [Int] {
+        static func freePorts(_ count: Int) throws -> [Int] {
             let servers = try (0..<count).map { _ in try ScriptedServer { _, _ in } }
             defer {
                 for server in servers {

@@ -192,7 +192,10 @@ extension IntegrationTests {
         }
 
         @Test func `a member that is killed is started again by the shipped runbook`() async throws {
-            let runbook = try self.shipped("restart_service", [("default: 30s", "default: 1s"), ("for: 30s", "for: 2s")])
+            let runbook = try self.shipped(
+                "restart_service",
+                [("default: 30s", "default: 1s"), ("for: 30s", "for: 2s")]
+            )
             let configuration = try self.lab.configuration("member")
             let daemon = try Running(["serve", runbook, "--config", configuration])
             try await daemon.writes("restart_service: quiet")
