@@ -50,7 +50,8 @@ struct TriggerView: Hashable, Sendable {
         }
         self.fields = ResultTypes.node.fields.map(\.name).filter { wanted.contains($0) }
         self.observed = ResultTypes.observedFieldNames.filter { wanted.contains($0) }
-        self.isNeverSettled = wanted.contains("observed_at") || expressions.contains { $0.cel.freeNames.contains("run") }
+        self.isNeverSettled =
+            wanted.contains("observed_at") || expressions.contains { $0.cel.freeNames.contains("run") }
         var places: [NodeName: Int] = [:]
         var selections: [String: [Int]] = [:]
         var sights: [Sight] = []

@@ -57,6 +57,11 @@ struct BrokerGroup: Hashable, Sendable {
         self.brokers.first { $0.process.isLively }?.name
     }
 
+    /// Partitions that are offline in every datacenter: where there are several, one is the mirror of the other.
+    var servedNowhere: Int {
+        Set(self.brokers.map(\.datacenter)).map { self.site($0).health.offline }.min() ?? 0
+    }
+
     /// Partitions of which no copy is left on any disk.
     var lost: Int {
         var lost = 0

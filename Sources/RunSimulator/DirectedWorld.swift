@@ -96,9 +96,11 @@ package struct DirectedWorld: Sendable {
     private func isMeant(_ change: SimulatedWorld.Change, by cue: Cue) -> Bool {
         switch (cue, change) {
         case (.election, .ensemble(.election)): true
-        case (.hasStarted(let node), .memberStarted(let index, _)), (.joins(let node), .ensemble(.join(let index, _, _))):
+        case (.hasStarted(let node), .memberStarted(let index, _)),
+            (.joins(let node), .ensemble(.join(let index, _, _))):
             self.world.place(of: node) == .member(index)
-        case (.hasStarted(let node), .brokerStarted(let index, _)), (.catchesUp(let node), .brokerCaughtUp(let index, _)):
+        case (.hasStarted(let node), .brokerStarted(let index, _)),
+            (.catchesUp(let node), .brokerCaughtUp(let index, _)):
             self.world.place(of: node) == .broker(index)
         default: false
         }

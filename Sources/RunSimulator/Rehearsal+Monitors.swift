@@ -95,7 +95,10 @@ extension Rehearsal {
             self.note(.trigger, "fired; \(reason)")
             self.finish(.notStarted(reason: reason))
         case .approve:
-            self.startAlone(because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')", given: given)
+            self.startAlone(
+                because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')",
+                given: given
+            )
         case .automatic: self.startAlone(because: "fired: \(name) starts", given: given)
         }
     }

@@ -46,7 +46,7 @@ package struct Toll: Hashable, Sendable {
         self.revision = world.revision
         let wasOut = self.endsInOutage
         self.isLeaderless = !world.cluster.members.isEmpty && !world.ensemble.hasQuorum
-        self.nowOffline = world.group.health.offline
+        self.nowOffline = world.group.servedNowhere
         self.mostOffline = max(self.mostOffline, self.nowOffline)
         self.endsLeaderless = self.isLeaderless
         self.endsOffline = self.nowOffline

@@ -249,7 +249,8 @@ struct DeskCard: Sendable {
         look.isShared = !others.isEmpty
         look.showsLeader = self.showsLeader
         for node in targets.compactMap({ $0 }) + others {
-            look.mask[node] = setting.rules.kinds[node] == .member || look.isShared ? shown : shown & NodeState.processBits
+            look.mask[node] =
+                setting.rules.kinds[node] == .member || look.isShared ? shown : shown & NodeState.processBits
         }
         let variants = answers.ways * answers.texts
         if variants > 1 {

@@ -148,7 +148,9 @@ struct EventMaker: Sendable {
         switch question {
         case .zookeeper(let asked):
             let followers = node.role == .leading ? UInt64(self.rules.followers(world)) : 0
-            look = Look(question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperQuestion.allCases) << 44)
+            look = Look(
+                question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperQuestion.allCases) << 44
+            )
         case .kafka(let asked):
             look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaQuestion.allCases) << 44)
             // A broker tells of the others, too.

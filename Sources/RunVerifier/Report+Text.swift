@@ -26,7 +26,8 @@ extension VerificationReport {
             case .violated(let reason, let trace):
                 lines.append("✗ \(item.text)")
                 lines += trace.map { self.lines(of: $0) } ?? []
-                lines += trace?.otherwiseSimulated.map { ["      in the simulator this way goes otherwise: \($0)"] } ?? []
+                lines +=
+                    trace?.otherwiseSimulated.map { ["      in the simulator this way goes otherwise: \($0)"] } ?? []
                 lines.append("    ✗ \(reason)")
             }
         }

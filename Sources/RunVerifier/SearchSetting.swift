@@ -77,7 +77,9 @@ final class SearchSetting: Sendable {
     }
 
     /// What tells of a member's data, or of who leads.
-    private static let dataFields = WorldRules.leaderFields.union(["data", "epoch", "zxid", "node_count", "cluster_id", "mode"])
+    private static let dataFields = WorldRules.leaderFields.union([
+        "data", "epoch", "zxid", "node_count", "cluster_id", "mode",
+    ])
 
     func fingerprint(of desk: Desk) -> StateFingerprint {
         desk.fingerprint(self.view, self.properties)

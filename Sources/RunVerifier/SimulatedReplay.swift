@@ -101,7 +101,10 @@ struct SimulatedReplay {
         case .tcp, .zookeeper, .kafka:
             // Consumers have physics in neither world.
             let lag = said.facts.filter { $0.key.hasPrefix("lag_") }
-            return ProbeReport(target: node, facts: self.world.facts(of: node, asking: order.question).merging(lag) { $1 })
+            return ProbeReport(
+                target: node,
+                facts: self.world.facts(of: node, asking: order.question).merging(lag) { $1 }
+            )
         }
     }
 }
@@ -115,7 +118,8 @@ extension Desk {
     }
 
     fileprivate var whereabouts: String {
-        self.outcome.map { "ends \($0.rawValue)" } ?? "is at \(self.machine.stepsUnderWay.map { "'\($0)'" }.joined(separator: ", "))"
+        self.outcome.map { "ends \($0.rawValue)" }
+            ?? "is at \(self.machine.stepsUnderWay.map { "'\($0)'" }.joined(separator: ", "))"
     }
 }
 

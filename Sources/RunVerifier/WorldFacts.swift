@@ -24,7 +24,7 @@ extension WorldRules {
         }
         switch (question, self.kinds[index]) {
         case (.tcp, _): return Self.portFacts(node)
-        case (.zookeeper(let ask), .member): 
+        case (.zookeeper(let ask), .member):
             var facts = self.zookeeperFacts(index, node, ask)
             if ask.contains(.mntr), facts["mode"] == .string("leader") {
                 facts["synced_followers"] = .int(Int64(self.followers(world)))
@@ -150,7 +150,9 @@ extension WorldRules {
             return ["answered": .bool(false), "serving": .bool(false), "problem": .string("")]
         }
         guard let leader = self.leadingController(world) else {
-            return ["answered": .bool(true), "problem": .string("the controllers have no leader"), "latency": Self.latency]
+            return [
+                "answered": .bool(true), "problem": .string("the controllers have no leader"), "latency": Self.latency,
+            ]
         }
         var facts: [String: Fact] = [
             "answered": .bool(true), "serving": .bool(true), "problem": .string(""),

@@ -43,7 +43,11 @@ extension ConfigurationReader {
         }
     }
 
-    func loadAwareThresholds(_ monitoring: inout MappingReader, _ settings: inout WatchSettings, _ words: inout LoadWords) {
+    func loadAwareThresholds(
+        _ monitoring: inout MappingReader,
+        _ settings: inout WatchSettings,
+        _ words: inout LoadWords
+    ) {
         monitoring.section("load_aware_thresholds") { thresholds, key in
             words.cpu = thresholds.int("cpu_threshold", in: 1...100)?.value
             words.memory = thresholds.int("memory_threshold", in: 1...100)?.value
@@ -61,7 +65,12 @@ extension ConfigurationReader {
 
     func loadSensitiveRecovery(_ recovery: inout MappingReader, _ words: inout LoadWords) {
         recovery.section("load_sensitive_recovery") { section, key in
-            self.expect("graceful_recovery", is: true, &section, because: "quorums and replicas in sync are always kept")
+            self.expect(
+                "graceful_recovery",
+                is: true,
+                &section,
+                because: "quorums and replicas in sync are always kept"
+            )
             let threshold = section.int("load_threshold", in: 1...100)
             let partitions = section.int("partition_threshold", in: Self.numbers)
             guard section.bool("check_cluster_load")?.value ?? true else {
@@ -95,7 +104,9 @@ extension ConfigurationReader {
         let loads = [
             LoadRule.Reading(query: words.query ?? "avg(\(cpu))", above: words.above?.value ?? Self.usualLoad),
             words.cpu.map { LoadRule.Reading("the CPU use of the busiest host", query: "max(\(cpu))", above: $0) },
-            words.memory.map { LoadRule.Reading("the memory use of the fullest host", query: "max(\(memory))", above: $0) },
+            words.memory.map {
+                LoadRule.Reading("the memory use of the fullest host", query: "max(\(memory))", above: $0)
+            },
         ]
         return LoadRule(url: url, loads: loads.compactMap { $0 }, unless: words.unless)
     }

@@ -57,7 +57,9 @@ extension ConfigurationReader {
         recovery.section("zookeeper") { section, key in
             let isOn = section.bool("quorum_loss_detection")?.value ?? true
             self.expect("zookeeper_quorum_loss", isWatched: isOn, for: key, site)
-            if let procedures = section.texts("emergency_procedures"), procedures.map(\.value) != Self.emergencyProcedures {
+            if let procedures = section.texts("emergency_procedures"),
+                procedures.map(\.value) != Self.emergencyProcedures
+            {
                 let help =
                     "'zookeeper_quorum_loss' does \(Self.emergencyProcedures.joined(separator: ", ")); other steps belong into a copy of it"
                 let span = section.keySpan("emergency_procedures") ?? key.span
@@ -73,7 +75,8 @@ extension ConfigurationReader {
                 self.expect(runbook, isWatched: true, for: key, site)
                 self.expect("automatic", is: false, &failover, because: "a failover can lose records, so people decide")
                 self.give(failover.seconds("detection_threshold"), to: "detection_threshold", of: runbook, &site)
-                for check in failover.texts("validation_checks") ?? [] where !Self.failoverChecks.contains(check.value) {
+                for check in failover.texts("validation_checks") ?? [] where !Self.failoverChecks.contains(check.value)
+                {
                     failover.refuse(check, for: "validation_checks", known: Self.failoverChecks)
                 }
             }
@@ -102,7 +105,12 @@ extension ConfigurationReader {
         }
     }
 
-    private func give(_ value: Spanned<String>?, to name: String, of runbook: String, _ site: inout SelfhealConfiguration) {
+    private func give(
+        _ value: Spanned<String>?,
+        to name: String,
+        of runbook: String,
+        _ site: inout SelfhealConfiguration
+    ) {
         guard let value else {
             return
         }

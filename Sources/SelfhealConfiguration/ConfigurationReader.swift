@@ -194,7 +194,8 @@ struct ConfigurationReader {
 extension MappingReader {
     /// Reads the mapping under a key, if it is there, and reports the keys that `body` did not ask for.
     mutating func section(_ key: String, _ body: (inout MappingReader, _ key: Spanned<String>) -> Void) {
-        guard let pair = self.pair(key), var reader = MappingReader(pair.value, what: "'\(key)'", sink: self.sink) else {
+        guard let pair = self.pair(key), var reader = MappingReader(pair.value, what: "'\(key)'", sink: self.sink)
+        else {
             return
         }
         body(&reader, Spanned(key, at: pair.key.span))

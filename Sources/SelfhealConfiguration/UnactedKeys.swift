@@ -6,7 +6,9 @@
 /// They are known, so that a file brought along from another tool is told where their meaning is to be had. Most promise something that
 /// somebody would rely on, and are refused.
 package enum UnactedKeys {
-    package static let root: Set<String> = ["alerts", "dashboards", "disaster_recovery", "high_availability", "plugins"]
+    package static let root: Set<String> = [
+        "alerts", "dashboards", "disaster_recovery", "high_availability", "plugins",
+    ]
 
     /// What speaks of other programs, and is only warned about.
     static let harmless: Set<String> = ["alerts", "coordination_service", "dashboards", "metrics"]

@@ -119,7 +119,8 @@ extension VerificationReport {
             guard case .violated(_, let trace?) = item.verdict else {
                 return true
             }
-            return trace.isFaithful && trace.isConfirmed && trace.otherwiseSimulated == nil && trace.lines.count < Trace.lineLimit
+            return trace.isFaithful && trace.isConfirmed && trace.otherwiseSimulated == nil
+                && trace.lines.count < Trace.lineLimit
         }
     }
 }

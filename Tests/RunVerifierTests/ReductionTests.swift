@@ -107,7 +107,12 @@ import Testing
         limit: Int,
         steps: Int
     ) throws {
-        var prover = Prover(faults: faults, lies: 1, crashes: 1)
+        var prover = Prover(
+            faults: faults,
+            lies: 1,
+            crashes: 1,
+            begin: name == "restart_service" ? ["brokers": [.up]] : [:]
+        )
         prover.assumptions.stateLimit = limit
         let exploration = try prover.verification(of: Prover.shipped(name)).explore()
         #expect(exploration.isComplete)

@@ -3,6 +3,7 @@
 
 import RunPlan
 import RunVerifier
+import RunVocabulary
 import Testing
 
 // Goal: what a real probe tells is not unknown in a proof, where an act behind it would never be judged.
@@ -32,5 +33,11 @@ import Testing
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(on: Self.runbook(probe, condition))
         #expect(report.violated.contains { $0.contains("approv") }, "\(report.violated)")
         #expect(report.areTracesReal)
+    }
+
+    // A broker answers within a millisecond in a proof, and within three in the simulator.
+    @Test func `where the two worlds part, that is said`() throws {
+        let report = try Prover().report(on: Self.runbook(Self.brokers, "r.latency < duration('2ms')"))
+        #expect(report.firstTrace?.otherwiseSimulated == "the run ends succeeded, where in the search it is at 'move'")
     }
 }

@@ -269,8 +269,9 @@ import Testing
 @Suite struct PackedStepTests {
     @Test(arguments: [
         ("zookeeper_quorum_loss", 97), ("multi_dc_failover", 23), ("rolling_restart_kafka", 5), ("cascade_failure", 71),
-        ("restart_service", 29), ("rolling_restart_zookeeper", 3), ("zookeeper_member_lost", 3), ("kraft_quorum_loss", 29),
-        ("under_replicated_partitions", 7), ("broker_disk_full", 71), ("multi_dc_failback", 71),
+        ("restart_service", 29), ("rolling_restart_zookeeper", 3), ("zookeeper_member_lost", 3),
+        ("kraft_quorum_loss", 29),
+        ("under_replicated_partitions", 7), ("broker_disk_full", 71), ("multi_dc_failback", 23),
     ])
     func `a fresh machine is everywhere what the search had it to be`(runbook: String, stride: Int) throws {
         var prover = MutantTests.prover(runbook)

@@ -164,7 +164,8 @@ import Testing
                 == [
                     words(Channel.Mail.Encryption.self), ["systemctl"], words(BecomeMethod.self),
                     words(ZooKeeperQuestion.self), words(KafkaQuestion.self), words(DNSAddressType.self),
-                    words(KafkaAccess.Login.Mechanism.self),
+                    words(KafkaAccess.Login.Mechanism.self), words(LogSettings.Format.self),
+                    words(LogSettings.Level.self).flatMap { [$0, $0.uppercased()] }, ["prometheus"], ["conservative"],
                     ["socket", "zookeeper", "kafka", "tls", "http", "jmx", "kubernetes"],
                 ]
         )

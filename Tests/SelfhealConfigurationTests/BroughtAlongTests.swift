@@ -6,6 +6,7 @@ import RunPlan
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
+import TestSupport
 import Testing
 
 /// A file of the shape that people bring along from the documents they began with.
@@ -288,7 +289,9 @@ private struct Example {
             ]
         )
         for given in defaults {
-            #expect(try Repository.text("runbooks/\(given.runbook.value).yaml").contains("parameters.\(given.name.value)"))
+            #expect(
+                try Repository.text("runbooks/\(given.runbook.value).yaml").contains("parameters.\(given.name.value)")
+            )
         }
     }
 
@@ -307,7 +310,10 @@ private struct Example {
         (583, "❶high_availability❶: { enabled: true }"),
         (583, "recovery: { conservative_recovery: { sequential_recovery: ❶false❶ } }"),
         (583, "recovery: { zookeeper: { quorum_loss_detection: false, ❶emergency_procedures❶: [backup_zk_data] } }"),
-        (583, "recovery: { ❶cascade_failure_detection❶: { enabled: false } }\nwatch: { runbooks: [cascade_failure.yaml] }"),
+        (
+            583,
+            "recovery: { ❶cascade_failure_detection❶: { enabled: false } }\nwatch: { runbooks: [cascade_failure.yaml] }"
+        ),
         (584, "recovery: { actions: [❶restart_service❶] }"), (584, "security: { ❶sasl❶: { enabled: true } }"),
         (584, "recovery: { ❶load_sensitive_recovery❶: { load_threshold: 80 } }"),
     ])

@@ -20,7 +20,7 @@ import Testing
     // Goal: a page shows the mistake that it explains, and its fix is one.
     // Method: load the first example of every page of this module, then the one behind the fix.
     @Test(
-        arguments: Array(UInt16(500)...529) + Array(532...537) + Array(540...543) + Array(570...574) + Array(577...581)
+        arguments: Array([UInt16(500)...529, 532...537, 540...543, 570...574, 577...581, 583...584].joined())
     )
     func `a page's example gives its diagnostic, and its fix gives none`(
         number: UInt16

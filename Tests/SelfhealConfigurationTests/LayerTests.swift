@@ -264,7 +264,7 @@ import Testing
         let text =
             Self.nodes + """
                 notifications: { channels: { chat: { kind: slack, url: "https://chat.example.com/sesame" } } }
-                security: { vault: { vault_pass: sesame, pwd: "sesame", user: ada }, sasl: { sasl_jaas_config: 'a password="sesame"' } }
+                security: { vault: { enabled: false, vault_pass: sesame, pwd: "sesame", user: ada }, credentials: { enabled: false, sasl_jaas_config: 'a password="sesame"' } }
                 """
         let loaded = Loaded(text).result
         #expect(loaded.diagnostics.map(\.code.number).contains(520))

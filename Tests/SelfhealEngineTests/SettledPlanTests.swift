@@ -16,10 +16,11 @@ import Testing
 @Suite struct SettledPlanTests {
     private static let text = """
         runbook: mend
+        parameters: { rounds: { type: int, default: 1 } }
         settings: { settle_time: { type: duration, default: 2m } }
         steps:
           - id: settle
-            when: clusters.mirror.id != ''
+            when: clusters.mirror.id != '' && parameters.rounds > 0
             pause: settings.settle_time
 
         """
@@ -45,6 +46,21 @@ import Testing
         #expect(given.plan.digest != silent.plan.digest && binding.digest != other.digest)
     }
 
+    @Test func `a site gives a parameter another default`() throws {
+        let (settled, _, _) = try self.settled("defaults: { mend: { rounds: 3 }, another: { rounds: 4 } }")
+        #expect(settled.diagnostics == [])
+        #expect(settled.plan.parameters.map(\.defaultValue) == [.int(3)])
+    }
+
+    @Test(arguments: [
+        (132, "mend: { rounds: ❶many❶ }"), (132, "mend: { ❶round❶: 3 }"), (133, "❶mendd❶: { rounds: 3 }"),
+    ])
+    func `a default that fits nothing is told where it stands`(code: Int, text: String) throws {
+        let (settled, source, _) = try self.settled("defaults: { \(text) }")
+        #expect(settled.diagnostics.map { Int($0.code.number) } == [code])
+        #expect(settled.diagnostics.first?.span == source["❶"])
+    }
+
     @Test func `a value of the wrong kind is told where it stands`() throws {
         let (settled, source, _) = try self.settled("settings: { settle_time: ❶soon❶ }")
         #expect(settled.diagnostics.map(\.code.number) == [132])
@@ -68,7 +84,7 @@ import Testing
         let without = misfits(try self.settled("clusters: { west: { id: a } }").2)
         #expect(without.map(\.message) == ["the configuration has no cluster 'mirror'"])
         #expect(without.first?.help.contains("west") == true)
-        #expect(without.first?.place?.line == 5)
+        #expect(without.first?.place?.line == 6)
         #expect(misfits(try self.settled("clusters: { mirror: { id: a } }").2) == [])
     }
 }

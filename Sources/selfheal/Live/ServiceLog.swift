@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ArgumentParser
+import ArgumentParser
 import RunCore
 import RunPorts
 import RunVocabulary
