@@ -10,11 +10,6 @@ import RunVocabulary
 /// The called runbook sees its own parameters, settings and selections and nothing of its caller. Its `on_failure` and `finally` are walked as in
 /// a run of its own, and a `finish` in it ends it alone.
 struct CallMachine: Hashable, Sendable {
-    private enum Opening {
-        case frame(Frame)
-        case refused(String)
-    }
-
     /// A machine that holds steps, which may hold machines like this one.
     private enum Inside: Hashable, Sendable {
         case nothing
@@ -31,18 +26,13 @@ struct CallMachine: Hashable, Sendable {
         guard case .call(let action) = step.planned.state.action else {
             return nil
         }
-        switch Self.open(action, context) {
-        case .refused(let reason): return StepCompletion(.refused, reason: reason)
-        case .frame(let frame):
-            let runbook = RunbookMachine(
-                action.regions,
-                prefix: "\(step.key)/",
-                frame: frame,
-                startedAt: context.now
-            )
-            self.inside = .runbook(Held(runbook))
-            return self.move(&context) { $0.begin(&$1) }
+        let frame = Frame(of: action, in: context) { [context] in context.evaluate($0) }
+        if let reason = Self.refusal(of: frame, action) {
+            return StepCompletion(.refused, reason: reason)
         }
+        let runbook = RunbookMachine(action.regions, prefix: "\(step.key)/", frame: frame, startedAt: context.now)
+        self.inside = .runbook(Held(runbook))
+        return self.move(&context) { $0.begin(&$1) }
     }
 
     mutating func handle(
@@ -131,33 +121,38 @@ struct CallMachine: Hashable, Sendable {
     }
 
     /// Works out what the called runbook sees; what cannot be told is not given.
-    private static func open(_ action: CallAction, _ context: RunContext) -> Opening {
-        var frame = Frame(parameters: [:], settings: action.settings ?? [], fresh: action.fresh)
-        for parameter in action.parameters {
-            guard let argument = action.arguments.first(where: { $0.name == parameter.name }) else {
-                frame.parameters[parameter.name] = parameter.defaultValue?.value
-                continue
-            }
+    private static func refusal(of frame: Frame, _ action: CallAction) -> String? {
+        for parameter in action.parameters where action.arguments.contains(where: { $0.name == parameter.name }) {
+            let value = frame.parameters[parameter.name] ?? .null
             if parameter.kind == .secret {
-                guard let secret = context.secret(argument.value.cel) else {
-                    return .refused("the parameter '\(parameter.name)' is given no secret")
+                if frame.secrets[parameter.name] == nil {
+                    return "the parameter '\(parameter.name)' is given no secret"
                 }
-                frame.secrets[parameter.name] = secret
-                frame.parameters[parameter.name] = .secret(parameter.name)
-                continue
+            } else if let why = value.uncertainty {
+                return "the parameter '\(parameter.name)' cannot be told: \(why)"
+            } else if !parameter.kind.admits(value) {
+                return "'\(value.text)' is no value of the parameter '\(parameter.name)'"
             }
-            let value = context.evaluate(argument.value)
-            if let why = value.uncertainty {
-                return .refused("the parameter '\(parameter.name)' cannot be told: \(why)")
+        }
+        return nil
+    }
+}
+
+extension Frame {
+    /// What the runbook that is called from `context` sees, with its arguments as `value` works them out.
+    init(of action: CallAction, in context: RunContext, value: (Expression) -> CELValue) {
+        self.init(parameters: [:], settings: action.settings ?? [], fresh: action.fresh)
+        for parameter in action.parameters {
+            let argument = action.arguments.first { $0.name == parameter.name }?.value
+            if let argument, parameter.kind == .secret {
+                self.secrets[parameter.name] = context.secret(argument.cel)
+                self.parameters[parameter.name] = .secret(parameter.name)
+            } else {
+                self.parameters[parameter.name] = argument.map(value) ?? parameter.defaultValue?.value
             }
-            guard parameter.kind.admits(value) else {
-                return .refused("'\(value.text)' is no value of the parameter '\(parameter.name)'")
-            }
-            frame.parameters[parameter.name] = value
         }
         var inside = context
-        frame.selections = inside.within(Scope(frame: frame)) { $0.resolve(action.selections) }
-        return .frame(frame)
+        self.selections = inside.within(Scope(frame: self)) { $0.resolve(action.selections) }
     }
 }
 

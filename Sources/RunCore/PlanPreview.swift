@@ -67,7 +67,9 @@ package struct PlanPreview: Sendable {
         package var command: Act.Command
     }
 
-    private let context: RunContext
+    private var context: RunContext
+    /// The selections whose nodes are certain, of the runbook that is being walked.
+    private var selections: Set<String> = []
     private let plan: Plan
     private var bounds: ListBound
     package private(set) var steps: [Step] = []
@@ -96,18 +98,29 @@ package struct PlanPreview: Sendable {
         self.context = context
         self.plan = binding.plan
         self.growing = binding.plan.growingVariables
-        let selections = binding.plan.selections.map { selection in
-            let nodes = context.nodes(selectedBy: selection.name)
-            return (selection.name, ListBound.Extent(most: nodes.count, nodes: Set(nodes)))
-        }
-        self.bounds = ListBound(
-            inventory: binding.inventory.nodes.count,
-            names: Dictionary(selections) { first, _ in first }
-        )
+        self.bounds = ListBound(inventory: binding.inventory.nodes.count, names: [:])
+        self.know(binding.plan.selections)
         self.walk()
         if self.plan.jumpsBack {
             // What is set further down is known now where it is read again.
             self.walk()
+        }
+    }
+
+    /// A selection that depends on what only the run can tell may have any node.
+    private mutating func know(_ selections: [Selection]) {
+        self.selections = []
+        self.bounds = ListBound(inventory: self.bounds.inventory, names: [:])
+        for selection in selections {
+            let templates = (selection.computedNodes ?? []) + [selection.datacenter].compactMap { $0 }
+            if self.context.frame == nil || templates.allSatisfy({ self.context.exactText(of: $0) != nil }) {
+                let nodes = self.context.nodes(selectedBy: selection.name)
+                self.selections.insert(selection.name)
+                self.bounds.names[selection.name] = ListBound.Extent(most: nodes.count, nodes: Set(nodes))
+            } else {
+                let named = selection.nodes.map { $0.count + (selection.computedNodes?.count ?? 0) }
+                self.bounds.names[selection.name] = ListBound.Extent(most: named ?? self.bounds.inventory, nodes: nil)
+            }
         }
     }
 
@@ -176,7 +189,7 @@ package struct PlanPreview: Sendable {
                 (best, worst) = inside
             }
             if let deadline = state.deadline {
-                worst = min(worst, deadline)
+                worst = min(worst, deadline + self.stopping(of: state))
                 best = min(best, deadline)
                 self.unbounded.removeSubrange(known...)
             }
@@ -208,18 +221,33 @@ package struct PlanPreview: Sendable {
             let branches = parallel.branches.map { self.add($0.body, depth: depth + 1) }
             let needed = parallel.join.needed(of: branches.count)
             let ends = branches.map(\.best).sorted()
-            return (ends.prefix(max(needed, 1)).last ?? .zero, branches.map(\.worst).max() ?? .zero)
-        case .call(let call):
-            let known = self.unbounded.count
-            let main = self.add(call.regions.main, depth: depth + 1)
-            if call.regions.deadline != nil {
-                self.unbounded.removeSubrange(known...)
-            }
-            let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
-                .reduce(Milliseconds.zero) { $0 + self.add($1, depth: depth + 1).worst }
-            return (main.best, (call.regions.deadline.map { min($0, main.worst) } ?? main.worst) + rest)
+            let worst = branches.map(\.worst).reduce(.zero) { self.takesTurns(state) ? $0 + $1 : max($0, $1) }
+            return (ends.prefix(max(needed, 1)).last ?? .zero, worst)
+        case .call(let call): return self.times(of: call, state, depth)
         case .probe, .wait, .run, .request, .approve, .notify, .choose, .set, .pause, .finish: return nil
         }
+    }
+
+    /// A called runbook is walked with its own parameters, settings and selections.
+    private mutating func times(
+        of call: CallAction,
+        _ state: PlanState,
+        _ depth: Int
+    ) -> (best: Milliseconds, worst: Milliseconds) {
+        let outside = (self.context, self.bounds, self.selections)
+        defer { (self.context, self.bounds, self.selections) = outside }
+        let frame = Frame(of: call, in: self.context) { self.certainValue(of: $0) }
+        self.context.scopes.append(Scope(frame: frame))
+        self.know(call.selections)
+        let known = self.unbounded.count
+        var main = self.add(call.regions.main, depth: depth + 1)
+        if let deadline = call.regions.deadline {
+            self.unbounded.removeSubrange(known...)
+            main.worst = min(main.worst, deadline + self.stopping(of: state))
+        }
+        let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
+            .reduce(Milliseconds.zero) { $0 + self.add($1, depth: depth + 1).worst }
+        return (main.best, main.worst + rest)
     }
 
     private mutating func times(
@@ -243,10 +271,28 @@ package struct PlanPreview: Sendable {
             return (.zero, round == .zero ? .zero : Self.endless)
         }
         self.worstOfUndoing = before + undoing * most
-        let width = max(loop.serial.resolved(of: most), 1)
-        let rounds = (most + width - 1) / width
         let isCertain = elements?.isExact ?? false
-        return (isCertain ? body.best * rounds + pause * max(rounds - 1, 0) : .zero, round * rounds)
+        // Fewer elements can take more rounds, where the width is a share of them.
+        let rounds = Self.most(upTo: most, isCertain: isCertain) { count in
+            let width = max(loop.serial.resolved(of: count), 1)
+            return (count + width - 1) / width
+        }
+        let best = isCertain ? body.best * rounds + pause * max(rounds - 1, 0) : .zero
+        return (best, round * (self.takesTurns(state) ? most : rounds))
+    }
+
+    /// The most rounds for `count` things, or for fewer; no share of a thousand takes more than it does of less.
+    private static func most(upTo count: Int, isCertain: Bool, _ rounds: (Int) -> Int) -> Int {
+        isCertain || count < 1 ? rounds(count) : (1...min(count, 1_000)).reduce(rounds(count)) { max($0, rounds($1)) }
+    }
+
+    /// An act under `require` waits for all others, so that what stands side by side may go one after the other.
+    private func takesTurns(_ state: PlanState) -> Bool {
+        self.plan.holds(in: state) { $0.require != nil && $0.action.acting?.effect.changesTheWorld ?? false }
+    }
+
+    private func stopping(of state: PlanState) -> Milliseconds {
+        self.plan.holds(in: state) { $0.action.acting != nil } ? Self.stopping : .zero
     }
 
     // MARK: Steps
@@ -290,16 +336,15 @@ package struct PlanPreview: Sendable {
         return Elements(most: extent.most, isExact: false, targets: targets)
     }
 
-    /// The list, if it is the same whatever a probe tells.
+    /// Unknown, unless it is the same whatever happens in the run.
+    private func certainValue(of expression: Expression) -> CELValue {
+        let known = self.selections.union(["parameters", "settings", "cluster", "clusters"])
+        let isCertain = expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
+        return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("only the run can tell"))
+    }
+
     private func list(_ expression: Expression) -> [CELValue]? {
-        let knownRoots = self.plan.selections.map(\.name) + ["parameters", "settings", "cluster", "clusters"]
-        let isStatic =
-            expression.reads.isEmpty
-            && expression.cel.referencedPaths.allSatisfy { knownRoots.contains($0.root) }
-        if isStatic, case .list(let elements) = self.context.evaluate(expression) {
-            return elements
-        }
-        return nil
+        if case .list(let elements) = self.certainValue(of: expression) { elements } else { nil }
     }
 
     private func nodes(_ expression: Expression, _ expected: ClosedRange<Int>?) -> TargetPreview {
@@ -401,7 +446,7 @@ package struct PlanPreview: Sendable {
 
     /// A duration that is worked out; endless when only the run itself can tell it.
     private mutating func length(_ expression: Expression, of state: PlanState) -> Milliseconds {
-        guard case .duration(let duration) = self.context.evaluate(expression) else {
+        guard case .duration(let duration) = self.certainValue(of: expression) else {
             self.unbounded.append(Unbounded(step: state.step, expression: expression.text))
             return Self.endless
         }
@@ -424,7 +469,8 @@ package struct PlanPreview: Sendable {
             return (span == Self.endless ? .zero : span, span)
         case .run(let action):
             let count = max(targets?.most ?? 1, 1)
-            let batches = action.batch.count(of: count)
+            let isCertain = if case .computed = targets { false } else { true }
+            let batches = Self.most(upTo: count, isCertain: isCertain) { action.batch.count(of: $0) }
             let pauses = action.batch.pause * (batches - 1)
             let one = state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero
             // Under a condition they go one after the other, whatever the batch.

@@ -134,11 +134,11 @@ extension Plan {
 extension Plan {
     /// Whether the step, or one inside it, sends anything.
     package func acts(in step: StepName) -> Bool {
-        self.states.contains { $0.state.step == step && self.acts(in: $0.state) }
+        self.states.contains { $0.state.step == step && self.holds(in: $0.state) { $0.action.acting != nil } }
     }
 
-    private func acts(in state: PlanState) -> Bool {
-        state.action.acting != nil
-            || state.action.regions.contains { region in self[region].states.contains { self.acts(in: $0) } }
+    /// Whether it is so of the state, or of one inside it.
+    package func holds(in state: PlanState, _ isSo: (PlanState) -> Bool) -> Bool {
+        isSo(state) || state.action.regions.contains { self[$0].states.contains { self.holds(in: $0, isSo) } }
     }
 }
