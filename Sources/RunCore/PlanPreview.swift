@@ -339,7 +339,8 @@ package struct PlanPreview: Sendable {
     /// Unknown, unless it is the same whatever happens in the run.
     private func certainValue(of expression: Expression) -> CELValue {
         let known = self.selections.union(["parameters", "settings", "cluster", "clusters"])
-        let isCertain = expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
+        let isCertain =
+            expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
         return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("only the run can tell"))
     }
 

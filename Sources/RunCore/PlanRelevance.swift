@@ -3,7 +3,7 @@
 
 import CELExpressions
 package import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// Which parts of a run's memory can still decide something, and what the run can still come to.
 ///
@@ -75,6 +75,11 @@ package struct PlanRelevance: Sendable {
         /// Whether the state can still be under way.
         package func isAhead(_ state: StateID) -> Bool {
             self.places[state.region.index][state.index]
+        }
+
+        /// Whether the status that an act of the step ends with is read.
+        package func readsStatus(of step: StepName) -> Bool {
+            !self.fields.isDisjoint(with: ["exit_status", "status"]) && self.parts(of: step).contains(.results)
         }
 
         /// What of a step is read.

@@ -42,7 +42,7 @@ final class PlannedStep: Hashable, Sendable {
         self.readsAtEntry = state.preparedExpressions.filter { !$0.reads.isEmpty }
         if case .run(let action) = state.action { self.batch = action.batch } else { self.batch = .oneByOne }
         if case .choose(let action) = state.action {
-            self.choices = action.branches.map { "'\($0.when.text)' holds" }
+            self.choices = action.branches.map(\.reason)
         } else {
             self.choices = []
         }

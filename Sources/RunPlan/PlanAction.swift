@@ -441,6 +441,11 @@ package struct ChooseAction: Hashable, Sendable, Codable {
             self.when = when
             self.next = next
         }
+
+        /// Why a run goes this way, when it does.
+        package var reason: String {
+            "'\(self.when.text)' holds"
+        }
     }
 
     package var branches: [Branch]

@@ -52,9 +52,10 @@ struct BrokerGroup: Hashable, Sendable {
         }
     }
 
-    /// The active one: any that runs; the first is taken.
+    /// The active one: any that runs.
     var controller: NodeName? {
-        self.brokers.first { $0.process.isLively }?.name
+        let lively = self.brokers.filter(\.process.isLively)
+        return (lively.first(where: \.process.isFavoured) ?? lively.first)?.name
     }
 
     /// Partitions that are offline in every datacenter: where there are several, one is the mirror of the other.

@@ -34,7 +34,8 @@ struct ControllerQuorum: Hashable, Sendable {
 
     func leader(_ hosts: [PretendProcess]) -> Int? {
         let lively = self.members.filter { hosts[$0].isLively }
-        return lively.count >= Inventory.quorum(voters: self.members.count) ? lively.first : nil
+        let leader = lively.first { hosts[$0].isFavoured } ?? lively.first
+        return lively.count >= Inventory.quorum(voters: self.members.count) ? leader : nil
     }
 
     /// A quorum without a leader answers none of this.

@@ -38,6 +38,19 @@ package struct DirectedWorld: Sendable {
         self.takeStock()
     }
 
+    /// Says who has long been the leader of its kind; before anything happens.
+    package mutating func appoint(_ node: NodeName) {
+        guard let place = self.world.place(of: node) else {
+            return
+        }
+        if case .member(let index) = place, let leader = self.world.ensemble.leader {
+            self.world.ensemble.members[leader].role = .following
+            self.world.ensemble.members[index].role = .leading
+        } else {
+            self.world.change(place) { $0.isFavoured = true }
+        }
+    }
+
     package func facts(of node: NodeName, asking question: ProbeOrder.Question) -> [String: Fact] {
         self.world.facts(of: node, asking: question)
     }

@@ -13,6 +13,8 @@ struct PretendProcess: Hashable, Sendable {
     private(set) var phase: Phase
     var isFrozen = false
     var isCut = false
+    /// It is Kafka's controller while it runs, where otherwise the first one is.
+    var isFavoured = false
     /// Counts its lives, so that what was planned for an earlier one is recognised and dropped.
     private(set) var life = 0
 

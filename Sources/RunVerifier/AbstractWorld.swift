@@ -97,6 +97,12 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(8, 2, to: newValue) }
     }
 
+    /// Of a broker or a KRaft controller, in the same place: it is in control while it runs, where otherwise the first one is.
+    var isFavoured: Bool {
+        get { self.content == 1 }
+        set { self.content = newValue ? 1 : 0 }
+    }
+
     var role: Role {
         get { Role(rawValue: self.field(10, 2)) ?? .looking }
         set { self.set(10, 2, to: newValue.rawValue) }

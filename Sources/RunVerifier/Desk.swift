@@ -128,6 +128,7 @@ struct Desk: Sendable {
             self.take(effects[index], rules)
         }
         self.effects = effects
+        self.memory.forgetIterations(thatAreOverIn: self.machine)
         if !self.fates.isEmpty {
             let acts = self.machine.actsInDoubt
             self.fates.removeAll { !acts.contains($0.act.effect) }

@@ -92,12 +92,12 @@ struct DeskCard: Sendable {
     private let showsFollowers: Bool
     /// How many texts are tried: one where nobody reads them.
     private let textCount: Int
-    private let live: ObjectIdentifier
+    private let live: PlanRelevance.Live
 
     init(of desk: Desk, _ setting: SearchSetting) {
         self.outcome = desk.outcome
         let live = desk.machine.ahead(setting.view)
-        self.live = ObjectIdentifier(live)
+        self.live = live
         self.showsFollowers = setting.view.reads(anyOf: WorldRules.leaderFields, from: live)
         self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.textCount =
@@ -191,12 +191,14 @@ struct DeskCard: Sendable {
                 case .http, .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
                 }
             let mayLie = options == 1 || asksCluster
-            self.questions.append(Question(words: order.question, targets: order.targets, live: self.live))
+            self.questions.append(
+                Question(words: order.question, targets: order.targets, live: ObjectIdentifier(self.live))
+            )
             self.addLook(index, targets, (options, ways, texts), shown, tellingOf: others, mayLie: mayLie, setting)
             return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: asksCluster)
         case .observe(_, let nodes):
             let targets = nodes.map { rules.index(of: $0) }
-            self.questions.append(Question(words: nil, targets: nodes, live: self.live))
+            self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
             self.addLook(index, targets, (1, 1, 1), NodeState.visibleBits, tellingOf: [], mayLie: true, setting)
             return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: false)
         case .act:
@@ -297,6 +299,11 @@ struct DeskCard: Sendable {
         for text in 1..<self.textCount {
             self.addEnding(.done, act, index, setting, needs: needs)
             self.drafts[self.drafts.count - 1].move = .printed(ask: index, text: text)
+        }
+        for status in self.live.readsStatus(of: act.step.step) ? setting.oracle.otherStatuses(of: act) : [] {
+            let isDone = act.isDone(with: status)
+            self.addEnding(isDone ? .done : .failed, act, index, setting, price: isDone ? 0 : Luck.fault, needs: needs)
+            self.drafts[self.drafts.count - 1].move = .exited(ask: index, status: status)
         }
         if isStopping {
             self.addEnding(.stopped, act, index, setting, needs: needs)

@@ -29,6 +29,12 @@ struct EventMaker: Sendable {
             .ended(ask, self.report(desk.asks[ask], ending), hasHappened: ending.takesEffect)
         case .printed(let ask, let text):
             .ended(ask, self.report(desk.asks[ask], .done, printing: text), hasHappened: true)
+        case .exited(let ask, let status):
+            .ended(
+                ask,
+                CommandReport(.exited(status: status)),
+                hasHappened: desk.asks[ask].act?.isDone(with: status) ?? false
+            )
         case .granted(let ask): .granted(ask)
         case .denied(let ask): .denied(ask)
         case .told(let ask, let isDelivered): .told(ask, isDelivered: isDelivered)

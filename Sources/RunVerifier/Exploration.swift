@@ -35,6 +35,7 @@ package struct Exploration: Sendable {
     package var acting: Set<StepName> = []
     package var outcomes: Set<RunOutcome> = []
     package var violations: [Property: Trace] = [:]
+    var decisions = Decisions()
 
     init(of explorer: Explorer) {
         for part in explorer.parts {
@@ -46,6 +47,7 @@ package struct Exploration: Sendable {
             self.found += part.store.count
             self.reached.formUnion(part.reached)
             self.acting.formUnion(part.acting)
+            self.decisions.formUnion(part.decisions)
             self.outcomes.formUnion(part.outcomes)
             for (luck, count) in part.statesByLuck.enumerated() {
                 while self.statesByLuck.count <= luck {

@@ -21,12 +21,21 @@ struct PathMemory: Hashable, Sendable {
         }
     }
 
+    private struct Success: Hashable, Sendable {
+        var step: StepName
+        var iteration: String
+    }
+
     /// Steps that have succeeded, by the bits of ``PropertyRules``.
     private var succeeded: UInt64 = 0
+    /// Those that count for one iteration of a loop, as long as that is under way.
+    private var successes: [Success] = []
     private var channels: UInt64 = 0
     /// Somebody was told since the last step that looked or acted.
     private var isToldSinceWork = false
     private var isGranted = false
+    /// The last gate that was opened ended without a yes.
+    private var isRefused = false
     private var isCancelled = false
     /// Commands that may have happened, and whose target nobody has looked at since.
     private var doubts: [Doubt] = []
@@ -41,7 +50,11 @@ struct PathMemory: Hashable, Sendable {
         fingerprint.mix(self.channels)
         let isGranted = self.isGranted && rules.canEndangerData(live)
         let flags: UInt64 = (self.isToldSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
-        fingerprint.mix(flags)
+        fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
+        for success in self.successes {
+            fingerprint.mix(success.step.text)
+            fingerprint.mix(success.iteration)
+        }
         guard live.canAct else {
             return
         }
@@ -137,22 +150,41 @@ struct PathMemory: Hashable, Sendable {
         }
         let step = key.step
         return rules.orders.filter { $0.then == step && $0.maySkip == maySkip }.compactMap { order in
-            guard self.succeeded & (rules.bit(of: order.first) ?? 0) == 0 else {
+            guard !self.hasSucceeded(order.first, before: step, at: key, rules) else {
                 return nil
             }
             return Finding(property: order.property, text: "'\(order.first)' had not succeeded")
         }
     }
 
+    private func hasSucceeded(_ first: StepName, before then: StepName, at key: StepKey, _ rules: PropertyRules) -> Bool
+    {
+        guard let order = rules.loops.first(where: { $0.first == first && $0.then == then }) else {
+            return self.succeeded & (rules.bit(of: first) ?? 0) != 0
+        }
+        return self.successes.contains(Success(step: first, iteration: key.iteration(of: order.loop)))
+    }
+
+    mutating func forgetIterations(thatAreOverIn machine: RunMachine) {
+        if !self.successes.isEmpty {
+            let steps = machine.stepsUnderWay
+            self.successes.removeAll { success in !steps.contains { $0.text.hasPrefix(success.iteration) } }
+        }
+    }
+
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
-        guard outcome == .succeeded || outcome == .failed, !key.isUndo, let role = rules.role(of: key.step) else {
+        guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: key.step) else {
             return
         }
+        self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
         // A notice that got lost has been sent: no runbook can do more.
-        guard outcome == .succeeded || role.isNotice else {
+        guard outcome == .succeeded || outcome == .failed && role.isNotice else {
             return
         }
         self.succeeded |= role.bit
+        for order in rules.loops where order.first == key.step {
+            self.successes.append(Success(step: order.first, iteration: key.iteration(of: order.loop)))
+        }
         self.isGranted = self.isGranted || role.isGate
         for step in role.remedied {
             self.remediesDue.removeAll { $0 == step }
@@ -177,7 +209,7 @@ struct PathMemory: Hashable, Sendable {
         for (index, property) in rules.plan.properties.enumerated() {
             switch property {
             case .before(let first, let then) where steps.contains(then):
-                if self.succeeded & (rules.bit(of: first) ?? 0) == 0 {
+                if !self.hasSucceeded(first, before: then, at: act.step, rules) {
                     findings.append(Finding(property: .own(index), text: "'\(first)' had not succeeded"))
                 }
             case .afterInDoubt(let step, let remedy) where self.remediesDue.contains(step):
@@ -201,6 +233,9 @@ struct PathMemory: Hashable, Sendable {
         }
         if act.effectClass.endangersData, !self.isGranted {
             let text = "nobody had approved anything before '\(act.summary)' (\(act.effectClass.rawValue))"
+            findings.append(Finding(property: .dataLossIsApproved, text: text))
+        } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo {
+            let text = "those who were asked last had not agreed before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         }
         if self.doubts.contains(where: { $0.target == act.target && $0.isAbout(act) }) {

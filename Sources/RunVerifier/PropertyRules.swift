@@ -64,6 +64,8 @@ final class PropertyRules: Sendable {
     private let channels: [String]
     let nevers: [Never]
     let orders: [Order]
+    /// Of orders whose steps stand in one loop, the innermost: each iteration has to keep them by itself.
+    let loops: [(first: StepName, then: StepName, loop: StepName)]
     let places: StepPlaces
     private let roles: [StepName: Role]
     /// By step: the states whose acts may be the same command.
@@ -131,6 +133,13 @@ final class PropertyRules: Sendable {
         self.channels = channels
         self.nevers = nevers
         self.orders = orders
+        self.loops = plan.properties.compactMap { property in
+            guard case .before(let first, let then) = property else {
+                return nil
+            }
+            let lists = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
+            return lists.compactMap { Self.loop(around: [first, then], in: $0, plan) }.first.map { (first, then, $0) }
+        }
         self.awaited = awaited
         self.passed = passed
         self.roles = roles
@@ -138,6 +147,14 @@ final class PropertyRules: Sendable {
 
     private static func states(of step: StepName, _ plan: Plan) -> [StateID] {
         plan.states.filter { $0.state.step == step }.map(\.id)
+    }
+
+    private static func loop(around steps: [StepName], in region: RegionID, _ plan: Plan) -> StepName? {
+        let outer = plan[region].states.first { state in
+            steps.allSatisfy { step in state.step != step && plan.holds(in: state) { $0.step == step } }
+        }
+        let inner = outer?.action.regions.compactMap { self.loop(around: steps, in: $0, plan) }.first
+        return if case .forEach = outer?.action { inner ?? outer?.step } else { inner }
     }
 
     /// The bits by which something that can still come is judged.
@@ -199,6 +216,12 @@ extension StepKey {
     /// What undoes a step is not the step.
     var steps: [StepName] {
         self.isUndo ? [] : self.names
+    }
+
+    /// What the keys of all steps begin with that are in the same iteration of the loop: `start[2]/`.
+    func iteration(of loop: StepName) -> String {
+        let count = (self.names.firstIndex(of: loop) ?? -1) + 1
+        return self.text.split(separator: "/").prefix(count).map { "\($0)/" }.joined()
     }
 
     /// Every part of it.

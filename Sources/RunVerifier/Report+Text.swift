@@ -65,6 +65,10 @@ extension VerificationReport {
             "shortest  \(self.best), if nothing goes wrong",
             "longest   " + (self.boundless ?? "\(self.worst)\(self.dominating.map { ", most of it '\($0)'" } ?? "")"),
         ]
+        if !self.values.isEmpty {
+            lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
+        }
+        lines += self.untried.map { "untried   \($0)" }
         if !self.exploration.isComplete {
             lines.append("limit     \(self.whereItEnded)")
             lines.append("          \(self.whatBlewUp)")
@@ -98,7 +102,8 @@ extension VerificationReport {
         }
         let crowded = exploration.crowdedSteps(3).map { "\($0.states) at '\($0.step)'" }.joined(separator: ", ")
         let shares = exploration.statesByLuck.enumerated().map { "\($1) with \($0)" }.joined(separator: ", ")
-        return "\(cure) (explored, by pieces of bad luck: \(shares); found, by step: \(crowded))"
+        return shares.isEmpty
+            ? cure : "\(cure) (explored, by pieces of bad luck: \(shares); found, by step: \(crowded))"
     }
 
     private func conclusion(_ plan: Plan) -> String {
@@ -131,6 +136,7 @@ extension VerificationReport {
                     JSONMember("lies", .int(Int64(self.assumptions.lies))),
                     JSONMember("crashes", .int(Int64(self.assumptions.crashes))),
                     JSONMember("cancels", .int(Int64(self.assumptions.cancels))),
+                    JSONMember("values", .array(self.values.map { .string($0) })),
                     JSONMember("prints", .array(self.assumptions.prints.map { .string($0) })),
                     JSONMember(
                         "approvals",
@@ -153,6 +159,7 @@ extension VerificationReport {
             JSONMember("took_ms", .int(Int64(seconds * 1_000))), JSONMember("shortest_ms", .int(self.best.count)),
             JSONMember("longest_ms", self.boundless == nil ? .int(self.worst.count) : .null),
             JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
+            JSONMember("untried", .array(self.untried.map { .string($0) })),
             JSONMember("properties", .array(self.items.map(\.json))),
         ])
     }

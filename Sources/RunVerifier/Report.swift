@@ -14,7 +14,7 @@ package struct VerificationReport: Sendable {
         case open
         /// It holds but for this, which other parameters may need, or a cluster in more trouble than can be pretended.
         case narrowed(reason: String)
-        /// Nothing speaks against it, because nothing that it is about ever happens.
+        /// Nothing speaks against it, because nothing that it is about ever happens, or nothing that would put it to the test.
         case vacuous(reason: String)
     }
 
@@ -35,6 +35,10 @@ package struct VerificationReport: Sendable {
     package var best: Milliseconds
     /// Why the longest way has no bound; nothing when it has one.
     package var boundless: String?
+    /// The values of parameters and settings, which are the same in all of the proof.
+    package var values: [String]
+    /// Ways that conditions never went; empty where the search did not come to its end.
+    package var untried: [String]
 
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
@@ -47,11 +51,16 @@ package struct VerificationReport: Sendable {
         self.dominating = verification.preview.dominating
         self.best = verification.preview.shortest
         self.boundless = time.boundless
+        self.values =
+            verification.binding.shownParameters.map { "\($0.name)=\($0.text)" }
+            + (plan.settings ?? []).map { "\($0.name)=\($0.value.text)" }
+        let vacuity = Vacuity(plan: plan, exploration: exploration)
+        self.untried = exploration.isComplete ? vacuity.untried : []
         self.items = plan.properties.enumerated().map { index, property in
             Item(
                 property: .own(index),
                 text: property.text,
-                verdict: Self.verdict(on: property, at: index, Vacuity(plan: plan, exploration: exploration), time)
+                verdict: Self.verdict(on: property, at: index, vacuity, time)
             )
         }
         self.items += Property.builtIn.map { property in
@@ -60,6 +69,11 @@ package struct VerificationReport: Sendable {
                 text: property.text,
                 verdict: Self.verdict(on: property, verification.binding, exploration)
             )
+        }
+        for (index, item) in self.items.enumerated() {
+            if case .holds = item.verdict, let doubt = vacuity.doubt(about: item.property) {
+                self.items[index].verdict = .vacuous(reason: doubt)
+            }
         }
     }
 

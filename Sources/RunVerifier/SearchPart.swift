@@ -83,6 +83,7 @@ struct SearchPart: Sendable {
     private(set) var reached: Set<StepName> = []
     /// Steps of which an act was decided, and those around them.
     private(set) var acting: Set<StepName> = []
+    private(set) var decisions = Decisions()
     private(set) var outcomes: Set<RunOutcome> = []
     private(set) var ending = Explorer.Ending.complete
     private(set) var machineSteps = 0
@@ -398,6 +399,9 @@ struct SearchPart: Sendable {
         self.numbers[fingerprint] = number
         var desk = desk
         desk.settle()
+        for case .look(_, let order) in desk.asks where self.setting.oracle.isCutShort(order) {
+            self.decisions.cutShort.formUnion(desk.machine.stepsUnderWay.suffix(1).map(\.step))
+        }
         let card = DeskCard(of: desk, self.setting)
         let place = Place(
             drafts: self.drafts.count..<self.drafts.count + card.drafts.count,
@@ -421,6 +425,7 @@ struct SearchPart: Sendable {
 
     private mutating func observe(_ desk: Desk) {
         for note in desk.notes {
+            self.decisions.take(note)
             if case .entered(let key, _, _) = note, self.seenSteps.insert(key).inserted {
                 self.reached.insert(key.step)
             }

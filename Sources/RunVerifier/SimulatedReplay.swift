@@ -24,6 +24,10 @@ struct SimulatedReplay {
         self.desk = Desk(setting.binding)
         let beginnings = setting.rules.kinds.enumerated().map { world[$0].beginning(as: $1) }
         self.world = DirectedWorld(setting.binding.inventory, beginnings)
+        for (index, kind) in setting.rules.kinds.enumerated()
+        where kind == .member ? world[index].role == .leading : world[index].isFavoured {
+            self.world.appoint(setting.rules.name(index))
+        }
     }
 
     /// Whether the way so far ends with this property broken.

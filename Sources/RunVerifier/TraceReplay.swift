@@ -29,7 +29,7 @@ struct TraceReplay {
             explorer.setting.rules.description(of: $0, in: world)
         }
         let text = unwell.isEmpty ? "every node is well" : unwell.joined(separator: "; ")
-        self.say("when it begins: \(text)", importance: 5)
+        self.say("when it begins: \(text)\(explorer.setting.rules.leadership(in: world))", importance: 5)
     }
 
     mutating func compare(with state: Int) {
@@ -48,6 +48,10 @@ struct TraceReplay {
             passing = moment
         }
         self.tell(move)
+        if case .ended(let ask, let ending) = move, [.timedOut, .timedOutAfterwards].contains(ending) {
+            // In the search every command takes a second.
+            self.stretch -= max(0, (self.desk.asks[ask].act?.timeout.count ?? 0) - 1_000)
+        }
         self.change(by: move)
         self.findings += self.explorer.setting.findings(before, self.world)
         guard !move.isOfTheWorld else {
@@ -97,6 +101,10 @@ struct TraceReplay {
                 self.complete(ask)
             }
         case .printed(let ask, _): self.complete(ask)
+        case .exited(let ask, let status):
+            if self.desk.asks[ask].act?.isDone(with: status) ?? false {
+                self.complete(ask)
+            }
         case .started, .resumed, .cancelled, .answer, .began, .granted, .denied, .told, .timer, .limit, .deadline,
             .settled:
             break
@@ -162,6 +170,11 @@ struct TraceReplay {
                 let words = "\(act.words) prints '\(self.explorer.setting.oracle.texts[text])'"
                 self.say(words, line: self.line(of: act.step), importance: 4)
             }
+        case .exited(let ask, let status):
+            if let act = self.desk.asks[ask].act {
+                let words = "\(act.words) ends with status \(status)"
+                self.say(words, line: self.line(of: act.step), importance: 5, isBadLuck: !act.isDone(with: status))
+            }
         case .granted: self.say("a person approves", line: self.openLine, importance: 4)
         case .denied: self.say("a person says no", line: self.openLine, importance: 4)
         case .told(_, let isDelivered):
@@ -199,7 +212,7 @@ struct TraceReplay {
             let ways = oracle.combinations(for: order.question, targets: order.targets.count)
             var rest = variant % ways
             let text = variant < ways ? "" : ", and says '\(oracle.texts[variant / ways])'"
-            let words = (targets.isEmpty ? ["it"] : targets.map(\.text)).map { name in
+            let words = (targets.isEmpty ? ["the answer"] : targets.map(\.text)).map { name in
                 defer { rest /= options }
                 return "\(name): \(oracle.text(rest % options, for: order.question))"
             }
@@ -285,6 +298,14 @@ extension WorldRules {
         case .joins(let index): "\(self.name(index)) joins the leader"
         case .catchesUp(let index): "\(self.name(index)) has caught up"
         }
+    }
+
+    /// Who leads, where it is not who usually does.
+    fileprivate func leadership(in world: AbstractWorld) -> String {
+        let leader = self.leader(world).flatMap { $0 == self.members.last(where: { world[$0].isLively }) ? nil : $0 }
+        let controllers = (self.brokers + self.controllers).filter { world[$0].isFavoured }
+        return (leader.map { "; \(self.name($0)) leads" } ?? "")
+            + controllers.map { "; \(self.name($0)) is the controller" }.joined()
     }
 
     /// How much is not well; to have lost data counts for more than to be down.

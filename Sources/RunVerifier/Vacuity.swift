@@ -17,6 +17,35 @@ struct Vacuity {
         }
     }
 
+    /// The ways that conditions never went, in words.
+    var untried: [String] {
+        self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
+            self.exploration.decisions.untried(at: state, among: self.plan[id.region].states)
+        }
+    }
+
+    /// Why a property may hold only in the pretend world: it rests on a step that has a `when`, which never kept it from being done.
+    func doubt(about property: Property) -> String? {
+        let safeguard = self.plan.states.first { _, state in
+            self.rests(property, on: state) && self.exploration.reached.contains(state.step)
+                && self.exploration.decisions.isNeverSkipped(state)
+        }
+        return safeguard.map { "'\($0.state.step)' has a 'when', and was skipped on no path that was tried" }
+    }
+
+    private func rests(_ property: Property, on state: PlanState) -> Bool {
+        if case .dataLossIsApproved = property, case .approve = state.action {
+            return self.plan.states.contains { $0.state.action.acting?.effect.endangersData ?? false }
+        }
+        guard case .own(let index) = property else {
+            return false
+        }
+        switch self.plan.properties[index] {
+        case .before(let step, _), .everyPathPasses(let step, _), .afterInDoubt(_, let step): return step == state.step
+        default: return false
+        }
+    }
+
     func changes(_ state: PlanState) -> Bool {
         state.action.acting?.effect.changesTheWorld ?? false
     }

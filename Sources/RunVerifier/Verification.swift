@@ -136,7 +136,13 @@ package struct Verification: Sendable {
                 help: "a minority of the voters can be 'behind', not more"
             )
         }
-        return worlds
+        let fields = binding.plan.states.flatMap { $0.state.conditions + $0.state.lists }.map(\.text)
+        if fields.contains(where: { $0.contains(".controller") || $0.contains(".quorum_leader") }) {
+            for nodes in [rules.brokers, rules.controllers] {
+                worlds = worlds.flatMap { rules.withEachController($0, among: nodes) }
+            }
+        }
+        return worlds.flatMap(rules.withEachLeader)
     }
 
     /// Nodes that a trigger reads may be in any state, for they are why the run begins; the others are well.

@@ -122,7 +122,7 @@ extension WorldRules {
         let alive = self.site(of: index).filter { world[$0].isLively }
         var facts: [String: Fact] = [
             "answered": .bool(true), "serving": .bool(true), "problem": .string(""), "latency": Self.latency,
-            "controller": .bool(alive.first == index), "alive_brokers": .int(Int64(alive.count)),
+            "controller": .bool(world.favourite(among: alive) == index), "alive_brokers": .int(Int64(alive.count)),
             "broker_id": .int(Int64(self.inventory.nodes[index].id ?? index)),
             "cluster_id": .string(self.inventory.clusterID),
         ]
@@ -167,7 +167,7 @@ extension WorldRules {
     /// One leads as long as a majority of them runs and is reached.
     func leadingController(_ world: AbstractWorld) -> Int? {
         let lively = self.controllers.filter { world[$0].isLively }
-        return lively.count >= Inventory.quorum(voters: self.controllers.count) ? lively.first : nil
+        return lively.count >= Inventory.quorum(voters: self.controllers.count) ? world.favourite(among: lively) : nil
     }
 
     private func quorumFacts(_ world: AbstractWorld) -> [String: Fact] {
@@ -246,6 +246,12 @@ extension WorldRules {
             ]
         case .broker, .host: return [(up, "is up"), (down, "is down"), (silent, "says nothing")]
         }
+    }
+}
+
+extension AbstractWorld {
+    fileprivate func favourite(among nodes: [Int]) -> Int? {
+        nodes.first { self[$0].isFavoured } ?? nodes.first
     }
 }
 

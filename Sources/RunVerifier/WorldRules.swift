@@ -103,6 +103,29 @@ struct WorldRules: Sendable {
         return world
     }
 
+    /// The same beginning with each voter as the leader that can be: who leads depends on a past that nobody knows.
+    func withEachLeader(_ world: AbstractWorld) -> [AbstractWorld] {
+        guard let leader = self.leader(world) else {
+            return [world]
+        }
+        return self.electors(world).reversed().map { other in
+            var world = world
+            world[leader].role = .following
+            world[other].role = .leading
+            return world
+        }
+    }
+
+    /// The same with each of `nodes` that runs as Kafka's controller.
+    func withEachController(_ world: AbstractWorld, among nodes: [Int]) -> [AbstractWorld] {
+        let others = nodes.filter { world[$0].isLively }.dropFirst().map { other in
+            var world = world
+            world[other].isFavoured = true
+            return world
+        }
+        return [world] + others
+    }
+
     // MARK: By itself
 
     func progress(_ world: AbstractWorld) -> [Progress] {

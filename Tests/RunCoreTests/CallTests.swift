@@ -51,6 +51,25 @@ import Testing
         )
     }
 
+    @Test(arguments: [
+        ("", Milliseconds.seconds(5)), (", with: { rest: \"duration('1h')\" }", .minutes(60)),
+        (", with: { rest: run.elapsed }", PlanPreview.endless),
+    ])
+    func `a plan shows a called runbook with its own parameters and selections`(
+        given: String,
+        rest: Milliseconds
+    ) throws {
+        let head = "parameters: { rest: { type: duration, default: 1s } }"
+        let run = try Self.run(
+            "runbook: restart\(given)",
+            keys: "    when: parameters.rest > duration('0s')",
+            head: head
+        )
+        let steps = PlanPreview(of: run.machine.binding).steps
+        #expect(steps.first { $0.state.step == "rest" }?.worst == rest)
+        #expect(steps.first { $0.state.step == "stop" }?.commands.isEmpty == false)
+    }
+
     @Test func `a called runbook sees the reasons of its own steps alone, and its caller keeps its own`() throws {
         let callee = """
             runbook: restart

@@ -26,7 +26,8 @@ import Testing
         424: "id: ❶fence❶\n",
         425: "id: ❶clear❶\n",
         426: "id: ❶clear❶\n",
-        427: "command: [❶kafka-reassign-partitions.sh, --bootstrap-server, \"kafka1:9092\", --reassignment-json-file, plan.json, --execute❶",
+        427:
+            "command: [❶kafka-reassign-partitions.sh, --bootstrap-server, \"kafka1:9092\", --reassignment-json-file, plan.json, --execute❶",
         428: "id: ❶pause_operator❶\n",
         430: "-c, ❶\"echo ruok | nc localhost 2181\"❶",
         433: "until: ❶size(results.filter(r, r.serving)) >= quorum(ensemble)❶",

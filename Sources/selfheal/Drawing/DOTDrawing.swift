@@ -117,9 +117,9 @@ struct DOTDrawing {
     private static func colour(of effect: EffectClass) -> String {
         switch effect {
         case .starts, .reads: "#d5efd5"
-        case .restarts, .changes, .promotes: "#fde3c0"
+        case .restarts, .changes: "#fde3c0"
         case .stops, .fences: "#f9cfc4"
-        case .wipes, .movesData: "#f2a5a5"
+        case .wipes, .movesData, .promotes: "#f2a5a5"
         }
     }
 

@@ -186,7 +186,7 @@ extension PlanState {
         case .finish: return []
         case .choose(let action):
             var arrows = action.branches.map {
-                DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 60), isTrouble: false)
+                DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 140), isTrouble: false)
             }
             arrows.append(DrawnRoute(destination: action.otherwise, label: "otherwise", isTrouble: false))
             if let unknown = action.ifUnknown {
@@ -230,10 +230,14 @@ extension String {
         return line.count <= limit ? line : line.prefix(limit - 1) + "…"
     }
 
-    /// At most `limit` characters on one line, with both ends: conditions of one step often begin alike.
+    /// About `limit` characters on one line, with whole words of both ends: conditions of one step often begin alike.
     func shortenedInside(to limit: Int) -> String {
         let line = self.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        return line.count <= limit ? line : line.prefix(limit / 2) + " … " + line.suffix(limit - limit / 2 - 3)
+        let ends = [
+            line.prefix(limit / 2).split(separator: " ").dropLast(),
+            line.suffix(limit / 2).split(separator: " ").dropFirst(),
+        ]
+        return line.count <= limit ? line : ends.map { $0.joined(separator: " ") }.joined(separator: " … ")
     }
 
     /// Lines of about `width` characters, broken between words.

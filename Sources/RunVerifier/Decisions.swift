@@ -1,0 +1,59 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Which way the conditions of a runbook went in a search.
+///
+/// The pretend world does not vary everything that a condition can read, such as how long a command took. A condition that never went one of its
+/// ways shows that, whatever it reads.
+struct Decisions: Sendable {
+    private var skipped: Set<StepName> = []
+    /// By `choose`: the words by which the run told of each branch that it took.
+    private var chosen: [StepName: Set<String>] = [:]
+    /// Steps with a look of whose answers not all combinations were tried.
+    var cutShort: Set<StepName> = []
+
+    mutating func take(_ note: RunNote) {
+        switch note {
+        case .left(let key, .skipped, _): self.skipped.insert(key.step)
+        case .chose(let key, let branch): self.chosen[key.step, default: []].insert(branch)
+        default: break
+        }
+    }
+
+    mutating func formUnion(_ other: Decisions) {
+        self.skipped.formUnion(other.skipped)
+        self.chosen.merge(other.chosen) { $0.union($1) }
+        self.cutShort.formUnion(other.cutShort)
+    }
+
+    func isNeverSkipped(_ state: PlanState) -> Bool {
+        state.when != nil && !self.skipped.contains(state.step)
+    }
+
+    /// The ways that never came about at a step that was reached, in words; those that only tell people or end the run are left out.
+    func untried(at state: PlanState, among others: [PlanState]) -> [String] {
+        var ways = self.isNeverSkipped(state) ? ["is never skipped"] : []
+        if self.cutShort.contains(state.step) {
+            ways.append("has more combinations of answers than the \(Oracle.combinationLimit) that are tried")
+        }
+        if case .choose(let action) = state.action {
+            let branches = action.branches.map { ($0.reason, $0.next, "by line \($0.when.place.line)") }
+            for case (let words, .state(let next), let how) in branches + [
+                ("otherwise", action.otherwise, "by 'otherwise'")
+            ]
+            where self.chosen[state.step]?.contains(words) != true && !Self.isWayOut(next, others) {
+                ways.append("never leads to '\(others[next].step)' \(how)")
+            }
+        }
+        return ways.map { "'\(state.step)' (line \(state.place.line)) \($0)" }
+    }
+
+    private static func isWayOut(_ index: Int, _ states: [PlanState]) -> Bool {
+        states[index].action.isWayOut
+            && Set(states[index].destinations).allSatisfy { $0 > index && self.isWayOut($0, states) }
+    }
+}

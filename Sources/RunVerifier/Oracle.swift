@@ -1,0 +1,193 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Answers of programs and services that have no physics: every one that a condition of the plan can tell apart.
+struct Oracle: Sendable {
+    private let statuses: [Int64]
+    private let webStatuses: [Int64]
+    private let lags: [Int64]
+    private let readings: OracleReadings
+    /// What programs may print and servers answer: nothing, what the runbook compares it with, and what is assumed.
+    let texts: [String]
+
+    /// Whoever reads one of them reads what programs print or servers answer.
+    static let textFields: Set<String> = ["stdout", "body", "json"]
+    /// More combinations of answers than this are not tried for one look and one text.
+    static let combinationLimit = 256
+
+    init(_ plan: Plan, prints: [String]) {
+        var numbers: [Int64] = []
+        var readsLag = false
+        for (_, state) in plan.states {
+            for text in state.conditions.map(\.text) {
+                readsLag = readsLag || text.contains("lag_seconds") || text.contains("lag_messages")
+                numbers += text.split { !$0.isNumber }.compactMap { Int64($0) }
+            }
+        }
+        // 0 and 1, those that a condition names, and one that none does.
+        self.statuses = Self.statuses(named: plan.states.flatMap { $0.state.conditions.map(\.text) })
+        let web = plan.states.flatMap(\.state.conditions).map(\.text).filter { $0.contains(".status") }
+        let named = web.joined(separator: " ").split { !$0.isNumber }.compactMap { Int64($0) }.flatMap { [$0, $0 + 1] }
+        self.webStatuses =
+            [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
+        self.lags = readsLag ? [0, (numbers.max() ?? 0) + 1] : [0]
+        self.readings = OracleReadings(plan.states.flatMap { $0.state.conditions.map(\.text) })
+        self.texts = Self.texts(comparedBy: plan, prints)
+    }
+
+    private static func texts(comparedBy plan: Plan, _ prints: [String]) -> [String] {
+        let expressions = plan.states.flatMap { $0.state.conditions + $0.state.lists }.map(\.text)
+        let reading = expressions.filter { text in Self.textFields.contains { text.contains($0) } }
+        let measuring = reading.filter { text in ["int(", "double("].contains { text.contains($0) } }
+        let words = OracleReadings.words(in: reading) + OracleReadings.numbers(in: measuring).map { "\($0)" }
+        var texts = [""]
+        // What a text is split at is no text.
+        for text in prints + words.filter({ $0.contains { $0.isLetter || $0.isNumber } }) where !texts.contains(text) {
+            texts.append(text)
+        }
+        return texts
+    }
+
+    /// In how many ways the targets can answer, whatever they print.
+    func combinations(for question: ProbeOrder.Question, targets: Int) -> Int {
+        let options = self.options(for: question)
+        // The engine itself asks once.
+        return (0..<max(targets, 1)).reduce(1) { all, _ in min(all * options, Self.combinationLimit) }
+    }
+
+    /// What an act may end with, besides its usual success and failure.
+    func otherStatuses(of act: Act) -> [Int] {
+        let all = if case .request = act.command { self.webStatuses } else { self.statuses }
+        return all.map(Int.init).filter { $0 != act.command.successStatus && $0 != act.command.failureStatus }
+    }
+
+    /// Whether some combinations of answers are not tried.
+    func isCutShort(_ order: ProbeOrder) -> Bool {
+        let others = self.combinations(for: order.question, targets: order.targets.count - 1)
+        return order.targets.count > 1 && others * self.options(for: order.question) > Self.combinationLimit
+    }
+
+    /// Whether the question is answered by a text that has no physics.
+    func hasText(_ question: ProbeOrder.Question) -> Bool {
+        switch question {
+        case .ssh, .http: true
+        case .tcp, .zookeeper, .kafka, .tls, .prometheus, .dns, .jmx, .kubernetes: false
+        }
+    }
+
+    private static func statuses(named conditions: [String]) -> [Int64] {
+        var all: [Int64] = [0, 1]
+        let parts = conditions.flatMap { condition in
+            condition.split(separator: "exit_status", omittingEmptySubsequences: false).dropFirst()
+        }
+        for part in parts {
+            let number = part.drop { " =!<>".contains($0) }.prefix { $0.isASCII && $0.isNumber }
+            if let status = Int64(number), status < 255, !all.contains(status) {
+                all.append(status)
+            }
+        }
+        return all + [(2...255).first { !all.contains($0) } ?? 255]
+    }
+
+    func options(for question: ProbeOrder.Question) -> Int {
+        switch question {
+        case .ssh: self.statuses.count + 1
+        case .http: self.webStatuses.count + 1
+        case .kafka(let ask): ask.contains(.lag) ? self.lags.count : 1
+        case .tls: self.readings.certificates.count + 1
+        case .prometheus: self.readings.queries.count + 1
+        case .dns: self.readings.names.count + 1
+        case .jmx: self.readings.attributes.count + 1
+        case .kubernetes: self.readings.pods.count + 1
+        case .tcp, .zookeeper: 1
+        }
+    }
+
+    /// What is said besides what physics says; nothing when it is silent.
+    func facts(_ option: Int, saying text: String, for question: ProbeOrder.Question) -> [String: Fact]? {
+        switch question {
+        case .ssh:
+            guard option < self.statuses.count else {
+                return nil
+            }
+            return [
+                "answered": .bool(true), "exit_status": .int(self.statuses[option]), "stdout": .string(text),
+                "stderr": .string(""), "problem": .string(""),
+            ]
+        case .http:
+            guard option < self.webStatuses.count else {
+                return nil
+            }
+            return [
+                "answered": .bool(true), "status": .int(self.webStatuses[option]), "body": .string(text),
+                "problem": .string(""),
+            ]
+        case .kafka(let ask):
+            // Behind in time and behind in records are one lag.
+            let lag = Fact.int(self.lags[option])
+            return ask.contains(.lag) ? ["lag_seconds": lag, "lag_messages": lag] : [:]
+        case .tls: return self.readings.certificates.facts(option)
+        case .prometheus: return self.readings.queries.facts(option)
+        case .dns: return self.readings.names.facts(option)
+        case .jmx: return self.readings.attributes.facts(option)
+        case .kubernetes: return self.readings.pods.facts(option)
+        case .tcp, .zookeeper: return [:]
+        }
+    }
+
+    func text(_ option: Int, for question: ProbeOrder.Question) -> String {
+        switch question {
+        case .ssh: option < self.statuses.count ? "exit status \(self.statuses[option])" : "no answer"
+        case .http: option < self.webStatuses.count ? "status \(self.webStatuses[option])" : "no answer"
+        case .kafka(let ask): ask.contains(.lag) ? "a lag of \(self.lags[option])" : ""
+        case .tls: self.readings.certificates.text(option)
+        case .prometheus: self.readings.queries.text(option)
+        case .dns: self.readings.names.text(option)
+        case .jmx: self.readings.attributes.text(option)
+        case .kubernetes: self.readings.pods.text(option)
+        case .tcp, .zookeeper: ""
+        }
+    }
+}
+
+extension Plan {
+    /// Whether what programs print or servers answer decides anything.
+    var readsTexts: Bool {
+        self.states.contains { _, state in
+            (state.conditions + state.lists).contains { expression in
+                Oracle.textFields.contains { expression.text.contains($0) }
+            }
+        }
+    }
+}
+
+extension PlanState {
+    /// What tells whom a step is about, and how often it is done.
+    var lists: [Expression] {
+        switch self.action {
+        case .probe(let action): action.targets.map { [$0.nodes] } ?? []
+        case .wait(let action): action.targets.map { [$0.nodes] } ?? []
+        case .run(let action): action.targets.map { [$0.nodes] } ?? []
+        case .forEach(let action): [action.elements]
+        case .call(let action): action.arguments.map(\.value)
+        case .request, .approve, .notify, .choose, .parallel, .set, .pause, .finish: []
+        }
+    }
+
+    var conditions: [Expression] {
+        var all = [self.when, self.require].compactMap { $0 }
+        switch self.action {
+        case .choose(let action): all += action.branches.map(\.when)
+        case .wait(let action): all.append(action.until)
+        case .run(let action): all += action.verify.map { [$0.expect] } ?? []
+        case .set(let values): all += values.map(\.value)
+        case .request(let action): all += action.verify.map { [$0.expect] } ?? []
+        case .probe, .approve, .notify, .parallel, .forEach, .call, .pause, .finish: break
+        }
+        return all
+    }
+}

@@ -1,0 +1,85 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVerifier
+import RunVocabulary
+import Testing
+
+/// Runbooks that a rehearsal shows to be wrong, and that a proof could easily pass.
+@Suite struct FalseProofTests {
+    private static let gate = "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }"
+    private static let promote = "id: promote, \(act("[brokers[0]]", "promotes"))"
+    private static let approved = Property.dataLossIsApproved.text
+
+    private static func act(_ targets: String, _ effect: String = "changes") -> String {
+        "run: { targets: '\(targets)', command: [act], effect: \(effect) }, timeout: 10m"
+    }
+
+    private static func report(_ steps: String..., property: String? = nil) throws -> VerificationReport {
+        let text = Prover.runbook(
+            steps.map { "  - { \($0) }" }.joined(separator: "\n"),
+            properties: property.map { "  - \($0)" } ?? "",
+            head: "  brokers: { role: kafka_broker }"
+        )
+        let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(on: text)
+        #expect(report.areTracesReal)
+        return report
+    }
+
+    @Test(arguments: [
+        (30, "for_each: { as: n, in: brokers, serial: 3 }, steps: [{ id: a, \(act("[n]")), require: n.serving }]"),
+        (
+            20,
+            "parallel: { branches: { x: [{ id: a, \(act("[brokers[0]]")) }], "
+                + "y: [{ id: b, \(act("[brokers[1]]")), require: 'brokers[1].serving' }] } }"
+        ),
+        (60, "pause: \"steps.rest.succeeded ? duration('1h') : duration('1s')\""),
+    ])
+    func `the longest time is no shorter than a run can be`(minutes: Int64, step: String) throws {
+        #expect(try Self.report("id: rest, pause: 1s", "id: long, \(step)").worst >= .minutes(minutes))
+    }
+
+    @Test(arguments: [
+        ("probe: { targets: ensemble, zookeeper: { ask: [srvr] } }", "results[0].mode != 'leader'"),
+        ("probe: { targets: brokers, kafka: { ask: [metadata] } }", "results[2].controller == false"),
+        ("probe: { http: { url: 'http://a/b' } }", "results[0].status != 404"),
+        ("request: { url: 'http://a/b' }", "result.status != 204"),
+        ("\(act("[brokers[0]]")), if_failed: ask", "results[0].exit_status != 3"),
+    ])
+    func `a gate that one answer passes by is found`(first: String, condition: String) throws {
+        let gate = "id: ask, \(Self.gate), when: \"steps.first.\(condition)\""
+        #expect(try Self.report("id: first, \(first)", gate, Self.promote).violated.contains(Self.approved))
+    }
+
+    @Test func `a gate that the pretend world cannot pass by proves nothing, and that is said`() throws {
+        let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
+        #expect(report.untried == ["'ask' (line 8) is never skipped"])
+        #expect(report.items.contains { if case .vacuous = $0.verdict { $0.text == Self.approved } else { false } })
+    }
+
+    @Test func `a branch that is never taken is named`() throws {
+        let late = "{ when: \"run.elapsed > duration('5m')\", next: promote }"
+        let choice = "id: which, choose: [\(late), { otherwise: ask }, { if_unknown: ask }]"
+        let report = try Self.report(choice, "id: ask, \(Self.gate)", Self.promote)
+        #expect(report.untried == ["'which' (line 8) never leads to 'promote' by line 8"])
+    }
+
+    @Test func `a no after a yes is no approval`() throws {
+        let report = try Self.report(
+            "id: ask, \(Self.gate)",
+            "id: again, \(Self.gate), if_refused: promote",
+            Self.promote
+        )
+        #expect(report.violated == [Self.approved])
+    }
+
+    @Test(arguments: [("", false), (", when: 'n == brokers[0]'", true)])
+    func `an order inside a loop holds for each iteration`(when: String, isBroken: Bool) throws {
+        let steps = "[{ id: copy, \(Self.act("[n]"))\(when) }, { id: clear, \(Self.act("[n]")) }]"
+        let loop = "id: each, for_each: { as: n, in: brokers }, steps: \(steps)"
+        let report = try Self.report(loop, property: "before: { first: copy, then: clear }")
+        #expect(report.violated.contains("'copy' before 'clear'") == isBroken)
+    }
+}
