@@ -37,10 +37,12 @@ package struct Alert: Hashable, Sendable {
         guard self.kind != .cron, !trigger.parameters.isEmpty else {
             return nil
         }
-        let values = trigger.parameters.sorted { $0.name < $1.name }.flatMap { pair in
-            [JSON.string(pair.name), self.label(pair.value).map { .string($0) } ?? .null]
-        }
-        return String(ContentDigest(ofCanonical: .array(values)).hexadecimal.prefix(32))
+        return Self.concern(trigger.parameters.map { ($0.name, self.label($0.value)) })
+    }
+
+    fileprivate static func concern(_ values: [(name: String, text: String?)]) -> String {
+        let words = values.sorted { $0.name < $1.name }.flatMap { [JSON.string($0.name), $0.text.map(JSON.string) ?? .null] }
+        return String(ContentDigest(ofCanonical: .array(words)).hexadecimal.prefix(32))
     }
 
     package func label(_ name: String) -> String? {
@@ -90,5 +92,16 @@ package struct AcceptedAlert: Hashable, Sendable {
         self.runbook = runbook
         self.alert = alert
         self.at = at
+    }
+}
+
+extension Plan {
+    /// What a run with these parameters is about that a condition starts, as for an alert; nothing unless every condition gives some.
+    package func concern(ofConditionWith parameter: (_ name: String) -> String?) -> String? {
+        guard !self.triggers.isEmpty, self.triggers.allSatisfy({ $0.parameters != nil }) else {
+            return nil
+        }
+        let names = Set(self.triggers.flatMap { $0.parameters ?? [] }.map(\.name))
+        return Alert.concern(names.map { ($0, parameter($0)) })
     }
 }

@@ -25,15 +25,17 @@ struct GuardRails {
 
     /// What asks for a start.
     struct Cause: Hashable {
-        /// What it is about, when it is an alert.
+        /// What it is about, when it gives parameters.
         ///
-        /// Of two subjects one does not hold up the other; a condition and a time are about all of their runbook.
+        /// Of two subjects one does not hold up the other; what gives none is about all of its runbook.
         var subject: String?
         var cooldown: Milliseconds?
         var limit: Int?
         var limitWindow: Milliseconds?
 
-        init(_ trigger: PlanTrigger) {
+        init(_ firing: WatchedRunbook.Firing) {
+            let trigger = firing.trigger
+            self.subject = firing.subject
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
@@ -183,7 +185,7 @@ struct GuardRails {
     private func holdForPauses(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict? {
         let name = runbook.name
         let own = self.places { self.runs[$0].runbook == name }
-        let cooldown = cause.cooldown ?? self.settings.cooldown
+        let cooldown = max(cause.cooldown ?? self.settings.cooldown, self.settings.leastCooldown)
         // Only what ended a moment ago is asked whether it concerns the same.
         let last = own.lazy.filter { moment < self.runs[$0].last + cooldown && cause.concerns(self.runs[$0]) }
             .map { self.runs[$0].last }.max()

@@ -190,7 +190,7 @@ extension WatchMachine {
         }
         do throws(WatchedRunbook.MissingLabel) {
             let parameters = try runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
-            guard self.launch(runbook, parameters, for: waiting, asking: because, reason) else {
+            guard self.launch(runbook, parameters, about: waiting.concern, for: waiting, asking: because, reason) else {
                 self.effects.append(.answer([waiting.accepted.number], "people must agree, and there is nobody to ask"))
                 return false
             }

@@ -38,7 +38,7 @@ extension WatchMachine {
 
     /// The places of all runbooks, in the order in which they are looked at; nothing while no two of them wait, which is nearly always.
     var startOrder: [Int]? {
-        guard !self.alerts.isEmpty || self.runbooks.indices.count(where: { self.runbooks[$0].fired != nil }) > 1 else {
+        guard !self.alerts.isEmpty || self.runbooks.indices.count(where: { !self.runbooks[$0].fired.isEmpty }) > 1 else {
             return nil
         }
         let never = Instant(milliseconds: .max)
@@ -50,7 +50,7 @@ extension WatchMachine {
 
     private func waitsSince(_ index: Int) -> Instant? {
         let runbook = self.runbooks[index]
-        let moments = [runbook.firing?.since, self.alerts.firstCame(for: runbook.name)]
+        let moments = [runbook.firings.first?.since, self.alerts.firstCame(for: runbook.name)]
         return moments.compactMap { $0 }.min()
     }
 }

@@ -59,10 +59,10 @@ extension WatchMachine {
     }
 
     /// A run that began in an earlier life for the same condition, which has held ever since as far as anybody saw.
-    func runAlreadyHealing(_ runbook: String, since: Instant) -> RunID? {
+    func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         self.runs.first { run in
             run.runbook == runbook && run.isForCondition && run.isTakenUp && !run.wasTold
-                && (run.ended.map { since <= $0 } ?? true)
+                && run.subject == firing.subject && (run.ended.map { firing.since <= $0 } ?? true)
         }?.run
     }
 
@@ -79,13 +79,14 @@ extension WatchMachine {
             triggered.ended = now
             triggered.outcome = outcome
         }
-        guard let runbook = self.runs.first(where: { $0.run == run })?.runbook, let outcome, outcome != .cancelled
+        guard let known = self.runs.first(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
         }
         // By then every node has been looked at often enough to change one's mind.
         let looks = max(self.settings.downAfter, self.settings.upAfter) + 1
-        self.afterwards[runbook] = Afterwards(
+        let subject = known.isForCondition ? known.subject : nil
+        self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
             run: run,
             outcome: outcome,
             ended: self.now,
@@ -97,10 +98,11 @@ extension WatchMachine {
         guard !self.afterwards.isEmpty else {
             return
         }
-        for (name, after) in self.afterwards.sorted(by: { $0.key < $1.key }) where after.at <= self.now {
-            self.afterwards[name] = nil
+        for (start, after) in self.afterwards.sorted(by: { $0.value.run.text < $1.value.run.text }) where after.at <= self.now {
+            self.afterwards[start] = nil
+            let name = start.runbook
             // What came after the run was none of its business.
-            guard let runbook = self.runbooks.first(where: { $0.name == name }), let holding = runbook.holding,
+            guard let runbook = self.runbooks.first(where: { $0.name == name }), let holding = runbook.holding.first(where: { $0.subject == start.subject }),
                 holding.since <= after.ended
             else {
                 continue

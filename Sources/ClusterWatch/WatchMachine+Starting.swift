@@ -6,14 +6,39 @@ import RunVocabulary
 
 /// What follows from a verdict of the guard rails on a condition that has fired.
 extension WatchMachine {
-    mutating func follow(_ verdict: GuardRails.Verdict, _ reason: String, _ index: Int) {
+    /// Acts upon the first that need not wait: one subject that rests holds up no other.
+    mutating func judgeFirings(_ index: Int) {
         let runbook = self.runbooks[index]
-        let parameters = runbook.parameters.merging(runbook.firedParameters) { $1 }
+        let verdicts = runbook.firings.map { ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now)) }
+        let free = verdicts.first { if case .hold = $1 { self.runAlreadyHealing(runbook.name, $0) != nil } else { true } }
+        guard let (firing, verdict) = free ?? verdicts.first else {
+            return
+        }
+        let held = self.now.elapsed(since: firing.since).rounded
+        let given = firing.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
+        let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago\(given)"
+        if free != nil {
+            self.runbooks[index].spend(firing.place)
+            self.holdUntil[runbook.name] = nil
+        }
+        if let run = self.runAlreadyHealing(runbook.name, firing) {
+            self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
+        } else {
+            self.follow(verdict, on: firing, of: runbook, reason)
+        }
+    }
+
+    private mutating func follow(
+        _ verdict: GuardRails.Verdict,
+        on firing: WatchedRunbook.Firing,
+        of runbook: WatchedRunbook,
+        _ reason: String
+    ) {
+        let parameters = runbook.parameters.merging(firing.parameters) { $1 }
         switch verdict {
-        case .start: self.start(index, parameters, asking: nil, reason)
-        case .ask(let why): self.start(index, parameters, asking: why, reason)
+        case .start: _ = self.launch(runbook, parameters, about: firing.subject, asking: nil, reason)
+        case .ask(let why): _ = self.launch(runbook, parameters, about: firing.subject, asking: why, reason)
         case .observe:
-            self.runbooks[index].spend()
             self.decide(
                 runbook.decision(
                     .observed,
@@ -23,7 +48,6 @@ extension WatchMachine {
             )
             self.tellWhatItWouldDo(runbook, parameters, reason)
         case .refuse(let why):
-            self.runbooks[index].spend()
             self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
             self.tellThatItIsRefused(runbook, reason, why)
         case .hold(let why, let until, _):
@@ -33,18 +57,12 @@ extension WatchMachine {
         }
     }
 
-    private mutating func start(_ index: Int, _ parameters: [String: Fact], asking why: String?, _ reason: String) {
-        let runbook = self.runbooks[index]
-        self.runbooks[index].spend()
-        self.holdUntil[runbook.name] = nil
-        _ = self.launch(runbook, parameters, for: nil, asking: why, reason)
-    }
-
     /// Asks for a start, unless people must agree first and there is nobody to ask.
     mutating func launch(
         _ runbook: WatchedRunbook,
         _ parameters: [String: Fact],
-        for waiting: AlertQueue.Waiting?,
+        about subject: String?,
+        for waiting: AlertQueue.Waiting? = nil,
         asking why: String?,
         _ reason: String
     ) -> Bool {
@@ -64,7 +82,7 @@ extension WatchMachine {
                 because: "May '\(plan.title)' start? \(reason). \(self.troubles(of: runbook))Asked because of \(why)."
             )
         }
-        self.starting[Start(runbook: runbook.name, subject: waiting?.concern)] = Beginning(
+        self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
             alert: waiting?.subject,
             locks: runbook.plan.locks.map(\.name),
             isAsked: why != nil
@@ -78,7 +96,7 @@ extension WatchMachine {
                     parameters: parameters,
                     reason: reason,
                     alert: waiting?.accepted,
-                    subject: waiting?.concern
+                    subject: subject
                 )
             )
         )

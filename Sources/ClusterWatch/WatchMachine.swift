@@ -45,7 +45,7 @@ package struct WatchMachine: Hashable, Sendable {
     /// Starts that were asked for and not answered.
     var starting: [Start: Beginning] = [:]
     /// When to look whether a run that ended has helped.
-    var afterwards: [String: Afterwards] = [:]
+    var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
     private var load: LoadReading?
@@ -390,12 +390,12 @@ package struct WatchMachine: Hashable, Sendable {
         for index in self.runs.indices
         where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
             let run = self.runs[index]
-            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }), let over = runbook.overCondition
+            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }), let over = runbook.end(of: run.subject)
             else {
                 continue
             }
             self.runs[index].wasTold = true
-            self.effects.append(.note(.cleared(run.run, "'\(over)' does not hold any more")))
+            self.effects.append(.note(.cleared(run.run, over)))
         }
     }
 
@@ -425,36 +425,23 @@ package struct WatchMachine: Hashable, Sendable {
             }
             let hasAlerts = self.judgeAlerts(index)
             let runbook = self.runbooks[index]
-            guard let firing = runbook.firing else {
+            guard !runbook.fired.isEmpty else {
                 self.holdUntil[runbook.name] = nil
                 if !hasAlerts {
                     self.idle(runbook)
                 }
                 continue
             }
-            guard !self.starting.keys.contains(where: { $0.runbook == runbook.name }) else {
-                continue
+            if !self.starting.keys.contains(where: { $0.runbook == runbook.name }) {
+                self.judgeFirings(index)
             }
-            let held = self.now.elapsed(since: firing.since).rounded
-            let given = runbook.firedParameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
-            let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago\(given)"
-            if let run = self.runAlreadyHealing(runbook.name, since: firing.since) {
-                self.runbooks[index].spend()
-                self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
-                continue
-            }
-            self.follow(
-                self.guardRails.verdict(on: runbook, GuardRails.Cause(firing.trigger), at: self.now),
-                reason,
-                index
-            )
         }
     }
 
     /// Whether nothing asks for the runbook, which was said before: so it is nearly always, after each of a hundred looks a second.
     private func isIdleAsBefore(_ index: Int) -> Bool {
         self.alerts.isEmpty && self.holdUntil.isEmpty && self.alertHoldUntil.isEmpty
-            && self.runbooks[index].fired == nil
+            && self.runbooks[index].fired.isEmpty
             && self.decisions[self.runbooks[index].plan.runbook]?.kind == self.runbooks[index].idleKind
     }
 
@@ -471,7 +458,7 @@ package struct WatchMachine: Hashable, Sendable {
         }
         switch last {
         case .started, .refused, .observed:
-            guard kind != .quiet, runbook.holding == nil else {
+            guard kind != .quiet, runbook.holding.isEmpty else {
                 return
             }
         case .quiet, .unknown, .holding, .held, nil: break

@@ -26,6 +26,8 @@ package struct WatchSettings: Hashable, Sendable {
 
     /// Between the end of a triggered run and the next of the same runbook, unless its trigger says otherwise.
     package var cooldown = Milliseconds.minutes(10)
+    /// What no trigger can go below.
+    package var leastCooldown = Milliseconds.zero
     /// Triggered runs under way at once; those that wait for people do not count.
     package var concurrentRuns = 2
     /// Above this share of a runbook's nodes being down, in percent, only one that says `mass_failure: true` may begin, and only if people agree.

@@ -21,8 +21,8 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let pause: Milliseconds
     /// When its conditions came to hold, where that is counted.
     private var comings = Comings()
-    /// Which trigger has fired and not been acted upon.
-    private(set) var fired: Int?
+    /// Which triggers have fired and not been acted upon: one for each subject.
+    private(set) var fired: [Int] = []
     /// Conditions that have come and may still be called off, and when they came.
     private var patient: [Int: Instant] = [:]
     /// When conditions were last called off.
@@ -234,15 +234,13 @@ package struct WatchedRunbook: Hashable, Sendable {
                 let trigger = self.watches[index].trigger
                 let came = since + trigger.holdsFor
                 // What it had fired for before was something else, and is over.
-                self.fired = self.fired == index ? nil : self.fired
+                self.spend(index)
                 if self.comings.hold(index, trigger.times, since: came) {
                     self.patient[index] = came
                 }
             case .quiet, .unknown, .holding:
                 self.patient[index] = nil
-                if self.fired == index {
-                    self.fired = nil
-                }
+                self.spend(index)
             case .spent: break
             }
         }
@@ -263,30 +261,54 @@ package struct WatchedRunbook: Hashable, Sendable {
                 self.patient[index] = nil
             } else if came + self.patience(index) <= moment {
                 self.patient[index] = nil
-                self.fired = self.fired ?? index
+                if !self.fired.contains(where: { self.subject(of: $0) == self.subject(of: index) }) {
+                    self.fired.append(index)
+                }
             }
         }
     }
 
     /// What fired has been acted upon, or never will be.
-    mutating func spend() {
-        self.fired = nil
+    mutating func spend(_ trigger: Int) {
+        if let place = self.fired.firstIndex(of: trigger) {
+            self.fired.remove(at: place)
+        }
     }
 
-    /// The trigger that waits to be acted upon, and since when its condition holds.
-    var firing: (trigger: PlanTrigger, since: Instant)? {
-        guard let index = self.fired else {
-            return nil
-        }
-        switch self.findings[index] {
-        case .fired(let since), .spent(let since): return (self.watches[index].trigger, since)
+    /// A condition that has held for long enough.
+    struct Firing {
+        /// Among the runbook's conditions.
+        let place: Int
+        let trigger: PlanTrigger
+        let since: Instant
+        /// What it gives to its run.
+        let parameters: [String: Fact]
+        /// What that run is about; nothing when that is all of the runbook.
+        let subject: String?
+    }
+
+    /// Those that wait to be acted upon, the oldest first.
+    var firings: [Firing] {
+        self.fired.compactMap(self.firing)
+    }
+
+    private func firing(_ place: Int) -> Firing? {
+        switch self.findings[place] {
+        case .fired(let since), .spent(let since):
+            let watch = self.watches[place]
+            return Firing(
+                place: place,
+                trigger: watch.trigger,
+                since: since,
+                parameters: watch.parameters,
+                subject: self.subject(of: place)
+            )
         case .quiet, .unknown, .holding: return nil
         }
     }
 
-    /// What the trigger that waits to be acted upon gives to its run.
-    var firedParameters: [String: Fact] {
-        self.fired.map { self.watches[$0].parameters } ?? [:]
+    private func subject(of trigger: Int) -> String? {
+        self.plan.concern { (self.watches[trigger].parameters[$0] ?? self.parameters[$0])?.text }
     }
 
     /// The condition that nobody can tell for longest, and why, if people do not know of it.
@@ -297,23 +319,24 @@ package struct WatchedRunbook: Hashable, Sendable {
         return (self.watches[index].trigger.condition.text, since, reason)
     }
 
-    /// A condition that still holds, whether it was acted upon or not.
-    var holding: (trigger: PlanTrigger, since: Instant)? {
-        for (index, finding) in self.findings.enumerated() {
-            switch finding {
-            case .fired(let since), .spent(let since): return (self.watches[index].trigger, since)
-            case .quiet, .unknown, .holding: continue
-            }
-        }
-        return nil
+    /// The conditions that still hold, whether they were acted upon or not.
+    var holding: [Firing] {
+        self.watches.indices.compactMap(self.firing)
     }
 
-    /// The condition, if it is known that none holds; nothing while one holds or it cannot be told.
-    var overCondition: String? {
-        let isQuiet = self.findings.allSatisfy { finding in
-            if case .quiet = finding { true } else { false }
+    /// In words what is over, if it is known that no condition holds of the subject; nothing while one does or it cannot be told.
+    func end(of subject: String?) -> String? {
+        let isOver = self.findings.indices.allSatisfy { place in
+            switch self.findings[place] {
+            case .quiet: true
+            case .unknown: false
+            case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
+            }
         }
-        return isQuiet && self.judgedAt != nil ? self.watches.first?.trigger.condition.text : nil
+        guard isOver, self.judgedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
+            return nil
+        }
+        return "\(subject == nil ? "'\(condition)'" : "what it was started for") does not hold any more"
     }
 
     /// What ``idleDecision(at:)`` will be.

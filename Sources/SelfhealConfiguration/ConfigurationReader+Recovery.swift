@@ -23,7 +23,7 @@ extension ConfigurationReader {
                 site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
             }
             if let delay = recovery.int("initial_delay_seconds", in: 0...86_400) {
-                site.watch.cooldown = max(site.watch.cooldown, .seconds(Int64(delay.value)))
+                site.watch.leastCooldown = .seconds(Int64(delay.value))
             }
             for action in recovery.texts("actions") ?? [] {
                 self.expect(action.value, isWatched: true, for: Spanned("actions", at: action.span), site)

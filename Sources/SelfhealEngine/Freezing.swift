@@ -126,6 +126,9 @@ extension Engine {
                 run.subject = alerts[summary.id]?.concern
                 run.alert = alerts[summary.id]?.subject
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
+                if run.isForCondition, let given = try? JSON(parsing: summary.parameters) {
+                    run.subject = plans.first { $0.runbook == summary.runbook }?.concern { given[$0]?.stringValue }
+                }
                 run.locks = summary.locks
                 run.isTakenUp = !isOver
                 run.isWaiting = summary.state == RunState.waitingForApproval.rawValue

@@ -70,6 +70,43 @@ import Testing
         #expect(second.launches.count == launches)
     }
 
+    @Test func `a run for one node holds up no other, and is not blamed for it`() throws {
+        var watching = Watching([try Self.plan()], down: ["n2"])
+        watching.wait(.minutes(3))
+        watching.answer(["serving": .bool(true)], from: "n2")
+        watching.answer(Self.down, from: "n3")
+        watching.wait(.minutes(3))
+        #expect(watching.launches.map { $0.parameters["node"] } == [.string("n2"), .string("n3")])
+        #expect(watching.notes.contains(.cleared(watching.run(1), "what it was started for does not hold any more")))
+        watching.end(1)
+        watching.wait(.minutes(3))
+        #expect(!watching.told.contains { $0.contains("still holds") })
+    }
+
+    @Test(arguments: [("n2", 0), ("n3", 1)])
+    func `a run that is taken up again heals its own node alone`(node: String, launches: Int) throws {
+        let plan = try Self.plan()
+        var run = KnownRun(run: "earlier", runbook: "heal", began: Instant(milliseconds: 0))
+        (run.isForCondition, run.isTakenUp) = (true, true)
+        run.subject = plan.concern { $0 == "node" ? "n2" : Fact.span(Milliseconds(1_500)).text }
+        var watching = Watching([plan], runs: [run], down: [NodeName(node)])
+        watching.wait(.minutes(3))
+        #expect(watching.launches.count == launches)
+    }
+
+    @Test func `two conditions that come while all is held both get their run`() throws {
+        var plan = try Self.plan()
+        plan.triggers += try Self.plan(taking: 1).triggers
+        let settings = Watching.settings { ($0.concurrentRuns, $0.panicThreshold) = (1, 100) }
+        let other = KnownRun(run: "other", runbook: "another", began: Instant(milliseconds: 0))
+        var watching = Watching([plan], settings: settings, runs: [other], down: ["n1", "n2"])
+        watching.wait(.minutes(3))
+        #expect(watching.launches.isEmpty)
+        watching.send(.runEnded("other", .succeeded, at: watching.now))
+        watching.end(1)
+        #expect(watching.launches.map { $0.parameters["node"] } == [.string("n1"), .string("n2")])
+    }
+
     @Test func `a value that cannot be worked out starts nothing, and that is said`() throws {
         var watching = Watching([try Self.plan(taking: 1)], down: ["n2"])
         watching.wait(.minutes(5))
