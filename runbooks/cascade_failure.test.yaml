@@ -47,7 +47,7 @@ cases:
          wait_between, replication_before, start_broker, broker_recovers,
          wait_between, replication_before, start_broker, broker_recovers,
          wait_between, replication_before, start_broker, broker_recovers,
-         wait_between, replication_before, start_broker, broker_recovers, validate_cluster, announce, done]
+         wait_between, replication_before, start_broker, broker_recovers, validate_cluster, is_the_quorum_there, announce, done]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
       notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: is whole again }]
       # Three pauses of two minutes are in it.
@@ -140,6 +140,14 @@ cases:
       outcome: escalated
       path: [..., recover_brokers, ..., validate_cluster, hand_over, give_up]
       ends_after: 30m
+
+  - case: a cluster that has lost its quorum meanwhile is not called whole
+    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 10m21s, kill: [zk1, zk2] }]
+    expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
+
+  - case: nor is one whose quorum cannot be seen
+    timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 10m21s, cut: [zk1, zk2] }]
+    expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
 
   - case: an inventory without brokers
     cluster: { brokers: 0 }

@@ -166,6 +166,16 @@ steps:
     timeout: 30m
     if_failed: hand_over
 
+  # Brokers serve on when their quorum goes, so that their word says nothing of it.
+  - id: is_the_quorum_there
+    choose:
+      - when: >-
+          (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
+          && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
+        next: announce
+      - otherwise: hand_over
+      - if_unknown: hand_over
+
   - id: announce
     notify:
       channels: [oncall]

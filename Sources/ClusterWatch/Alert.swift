@@ -41,7 +41,9 @@ package struct Alert: Hashable, Sendable {
     }
 
     fileprivate static func concern(_ values: [(name: String, text: String?)]) -> String {
-        let words = values.sorted { $0.name < $1.name }.flatMap { [JSON.string($0.name), $0.text.map(JSON.string) ?? .null] }
+        let words = values.sorted { $0.name < $1.name }.flatMap {
+            [JSON.string($0.name), $0.text.map(JSON.string) ?? .null]
+        }
         return String(ContentDigest(ofCanonical: .array(words)).hexadecimal.prefix(32))
     }
 

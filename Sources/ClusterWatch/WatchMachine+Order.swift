@@ -38,7 +38,8 @@ extension WatchMachine {
 
     /// The places of all runbooks, in the order in which they are looked at; nothing while no two of them wait, which is nearly always.
     var startOrder: [Int]? {
-        guard !self.alerts.isEmpty || self.runbooks.indices.count(where: { !self.runbooks[$0].fired.isEmpty }) > 1 else {
+        guard !self.alerts.isEmpty || self.runbooks.indices.count(where: { !self.runbooks[$0].fired.isEmpty }) > 1
+        else {
             return nil
         }
         let never = Instant(milliseconds: .max)

@@ -98,11 +98,13 @@ extension WatchMachine {
         guard !self.afterwards.isEmpty else {
             return
         }
-        for (start, after) in self.afterwards.sorted(by: { $0.value.run.text < $1.value.run.text }) where after.at <= self.now {
+        for (start, after) in self.afterwards.sorted(by: { $0.value.run.text < $1.value.run.text })
+        where after.at <= self.now {
             self.afterwards[start] = nil
             let name = start.runbook
             // What came after the run was none of its business.
-            guard let runbook = self.runbooks.first(where: { $0.name == name }), let holding = runbook.holding.first(where: { $0.subject == start.subject }),
+            guard let runbook = self.runbooks.first(where: { $0.name == name }),
+                let holding = runbook.holding.first(where: { $0.subject == start.subject }),
                 holding.since <= after.ended
             else {
                 continue

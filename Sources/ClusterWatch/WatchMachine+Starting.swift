@@ -9,8 +9,12 @@ extension WatchMachine {
     /// Acts upon the first that need not wait: one subject that rests holds up no other.
     mutating func judgeFirings(_ index: Int) {
         let runbook = self.runbooks[index]
-        let verdicts = runbook.firings.map { ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now)) }
-        let free = verdicts.first { if case .hold = $1 { self.runAlreadyHealing(runbook.name, $0) != nil } else { true } }
+        let verdicts = runbook.firings.map {
+            ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now))
+        }
+        let free = verdicts.first {
+            if case .hold = $1 { self.runAlreadyHealing(runbook.name, $0) != nil } else { true }
+        }
         guard let (firing, verdict) = free ?? verdicts.first else {
             return
         }

@@ -390,7 +390,8 @@ package struct WatchMachine: Hashable, Sendable {
         for index in self.runs.indices
         where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
             let run = self.runs[index]
-            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }), let over = runbook.end(of: run.subject)
+            guard let runbook = self.runbooks.first(where: { $0.name == run.runbook }),
+                let over = runbook.end(of: run.subject)
             else {
                 continue
             }

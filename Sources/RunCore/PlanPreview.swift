@@ -379,6 +379,9 @@ package struct PlanPreview: Sendable {
             for value in values {
                 // One name may be set at several places, and either may hold.
                 var fresh = self.bounds.extent(value.value.cel.root)
+                if let list = self.list(value.value), fresh.nodes != nil {
+                    fresh = ListBound.Extent(most: list.count, nodes: Set(list.flatMap { NodeValue.names(in: $0) }))
+                }
                 fresh.most = self.growing.contains(value.name) ? nil : fresh.most
                 self.bounds.names[value.name] = self.bounds.names[value.name].map { $0.joined(with: fresh) } ?? fresh
             }

@@ -79,13 +79,12 @@ extension Diagnostic {
         )
     }
 
-    package static func unwatchableRunbook(_ path: String, _ reason: String, at span: SourceSpan) -> Self {
-        Self(
-            code: Code(582),
-            severity: .error,
-            message: "'\(path)' cannot be watched: \(reason)",
-            span: span,
-            help: "'serve' would watch nothing; 'selfheal check \(path)' says all that is wrong with the file itself"
+    package static func unwatchableRunbook(_ path: Spanned<String>, _ reason: String, cure: String? = nil) -> Self {
+        self.error(
+            582,
+            "'\(path.value)' cannot be watched: \(reason)",
+            at: path.span,
+            help: cure ?? "'serve' would watch nothing until that is mended"
         )
     }
 

@@ -26,6 +26,7 @@ extension EffectiveConfiguration {
             (["watch", "brake", "within"], seconds(watch.brakeWindow)),
             (["watch", "flap", "changes"], number(watch.flapChanges)),
             (["watch", "flap", "within"], seconds(watch.flapWindow)),
+            (["logging", "level"], .string(configuration.logging.level.rawValue)),
             (["store", "folder"], .string(configuration.storeFolder)),
             (["security", "requester_may_approve"], .bool(configuration.requesterMayApprove)),
             (["security", "speak_for_others"], .bool(configuration.allowsSpeakingForOthers)),
@@ -33,6 +34,7 @@ extension EffectiveConfiguration {
         for (path, value) in defaults {
             self.root.add(.scalar(value, .default), at: path[...])
         }
+        self.addConsequences(of: configuration)
         for (list, port, portName) in [("zookeeper_nodes", 2_181, "client"), ("kafka_brokers", 9_092, "broker")] {
             self.root.changeElements(at: ["cluster", list]) { node in
                 if node["ports"]?[portName] == nil {
@@ -42,6 +44,27 @@ extension EffectiveConfiguration {
                     node.add(.scalar(.bool(true), .default), at: ["voter"])
                 }
             }
+        }
+    }
+
+    /// What comes of other tools' words stands in place of what was written.
+    private mutating func addConsequences(of configuration: SelfhealConfiguration) {
+        let watch = configuration.watch
+        let consequences: [(cause: String, path: [String], value: JSON)] = [
+            ("monitoring.high_throughput_mode", ["monitoring", "interval"], .string("\(watch.every)")),
+            (
+                "monitoring.load_aware_thresholds.network_latency_ms", ["monitoring", "timeout"],
+                .string("\(watch.timeout)")
+            ),
+            ("recovery.max_attempts", ["watch", "brake", "refuse_after"], .int(Int64(watch.startsBeforeRefusing))),
+            (
+                "recovery.initial_delay_seconds", ["watch", "cooldown"],
+                .string("\(max(watch.cooldown, watch.leastCooldown))")
+            ),
+        ]
+        for (cause, path, value) in consequences
+        where cause.split(separator: ".").reduce(Optional(self.root), { $0?[String($1)] }) != nil {
+            self.root.add(.scalar(value, Origin(kind: .key, name: cause)), at: path[...], replacing: true)
         }
     }
 }
@@ -54,14 +77,17 @@ extension EffectiveConfiguration.Value {
         return members.first { $0.key == key }?.value
     }
 
-    /// Adds a value where there is none, neither under this name of the key nor under another.
-    fileprivate mutating func add(_ value: Self, at path: ArraySlice<String>) {
+    /// Adds a value where there is none, neither under this name of the key nor under another, or in its place.
+    fileprivate mutating func add(_ value: Self, at path: ArraySlice<String>, replacing: Bool = false) {
         guard let key = path.first, case .mapping(var members) = self else {
             return
         }
         let names = [key] + LayerMerge.others(of: key)
         if let index = members.firstIndex(where: { names.contains($0.key) }) {
-            members[index].value.add(value, at: path.dropFirst())
+            members[index].value.add(value, at: path.dropFirst(), replacing: replacing)
+            if replacing, path.count == 1 {
+                members[index] = EffectiveConfiguration.Member(key: key, value: value)
+            }
         } else {
             var inner = value
             for key in path.dropFirst().reversed() {

@@ -65,6 +65,7 @@ extension EffectiveConfiguration.Origin {
             case .file: "\(self.name):\(self.line)"
             case .option: self.name
             case .default: "default"
+            case .key: "with \(self.name)"
             }
         return place + (self.reference.map { ", from \($0)" } ?? "") + (self.isMissing ? ", which is not there" : "")
     }

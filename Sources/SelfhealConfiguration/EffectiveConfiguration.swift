@@ -13,10 +13,12 @@ package struct EffectiveConfiguration: Hashable, Sendable {
             /// `--set`, or `--environment`.
             case option
             case `default`
+            /// Another key, which goes before this one.
+            case key
         }
 
         package var kind: Kind
-        /// The file or the option; empty for a default.
+        /// The file, the option or the key; empty for a default.
         package var name = ""
         package var line = 0
         package var column = 0

@@ -120,6 +120,23 @@ extension IntegrationTests {
             try await daemon.writes(end)
         }
 
+        @Test func `no limit of the command line is dropped, and a broken file keeps nobody from freezing`()
+            async throws
+        {
+            let configuration = try self.configure()
+            let daemon = try self.serve(configuration)
+            defer { daemon.signal(SIGKILL) }
+            try await daemon.writes("kafka1 is down")
+            let limit = ["--config", configuration, "--set", "watch.touch.per_run=1"]
+            let run = try await Selfheal.run(["run", "\(self.folder)/heal.yaml"] + limit)
+            #expect(run.status == 2 && run.complaint.contains("would not heed '--set watch.touch.per_run'"), "\(run)")
+
+            let freeze = ["freeze", "--because", "an edit went wrong", "--config", try self.configure("bad: [")]
+            #expect(try await Selfheal.run(freeze).complaint.contains("nothing was done"))
+            #expect(try await Selfheal.run(freeze + ["--set", "store.folder=\(self.folder)/.selfheal"]).status == 0)
+            try await daemon.writes("an edit went wrong")
+        }
+
         @Test func `the log has the level that is said, a full one is put aside, and a change is live`() async throws {
             let full = String(repeating: "-", count: 1 << 20)
             let log = try Selfheal.write(full, "log", in: self.folder)

@@ -37,8 +37,8 @@ import Testing
         ),
         (60, "pause: \"steps.rest.succeeded ? duration('1h') : duration('1s')\""),
     ])
-    func `the longest time is no shorter than a run can be`(minutes: Int64, step: String) throws {
-        #expect(try Self.report("id: rest, pause: 1s", "id: long, \(step)").worst >= .minutes(minutes))
+    func `the longest time is no shorter than a run can be`(minutes: Int, step: String) throws {
+        #expect(try Self.report("id: rest, pause: 1s", "id: long, \(step)").worst >= .minutes(Int64(minutes)))
     }
 
     @Test(arguments: [

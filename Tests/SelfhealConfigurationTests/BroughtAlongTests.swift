@@ -323,6 +323,12 @@ private struct Example {
         #expect(loaded.diagnostics.first?.span == loaded.source["❶"])
     }
 
+    @Test func `what is shown as effective is what came of these words`() throws {
+        let loaded = Loaded(Self.cluster + "watch: { cooldown: 1s }\nrecovery: { initial_delay_seconds: 900 }").result
+        let shown = try #require(EffectiveConfiguration(loaded, withDefaults: true)).yaml
+        #expect(shown.contains(/cooldown: "?15m"? +# with recovery.initial_delay_seconds/), "\(shown)")
+    }
+
     @Test func `a refusal says where the meaning is to be had instead`() throws {
         for name in ["plugins", "high availability", "disaster recovery", "network security"] {
             let example = try #require(Self.examples.first { $0.name == name })

@@ -79,7 +79,8 @@ struct PlanCommand: AsyncParsableCommand {
         Terminal.output("approvals: \(gates.isEmpty ? "none" : gates.joined(separator: "; "))")
         if let text = limits.text {
             let excess = self.excess(of: preview, binding, limits)
-            let stop = excess.map { "; '\($0.step)' stops at \($0.node): \($0.reason)" } ?? ""
+            let stop =
+                excess.map { "; '\($0.step)' \($0.isCertain ? "stops" : "may stop") at \($0.node): \($0.reason)" } ?? ""
             Terminal.output("limits: \(text)\(stop)")
         }
         for line in PlanGuards.lines(for: preview, of: binding, watch) {
@@ -97,6 +98,7 @@ extension PlanCommand {
         let step: StepName
         let node: NodeName
         let reason: String
+        let isCertain: Bool
     }
 
     /// What no runbook can switch off, and the first target that it would stop; `null` where there is none.
@@ -107,7 +109,7 @@ extension PlanCommand {
         let excess = self.excess(of: preview, binding, limits).map { excess in
             JSON.object([
                 JSONMember("step", .string(excess.step.text)), JSONMember("target", .string(excess.node.text)),
-                JSONMember("reason", .string(excess.reason)),
+                JSONMember("reason", .string(excess.reason)), JSONMember("certain", .bool(excess.isCertain)),
             ])
         }
         return .object([
@@ -120,18 +122,24 @@ extension PlanCommand {
         ])
     }
 
-    /// What the limits would stop, as far as it can be told now: targets that are certain, in their order.
-    private func excess(of preview: PlanPreview, _ binding: RunBinding, _ limits: TouchLimits) -> Excess? {
-        var touched: Set<NodeName> = []
-        for step in preview.steps where step.state.action.acting?.effect.changesTheWorld ?? false {
-            guard case .nodes(let nodes) = step.targets else {
-                continue
-            }
-            for node in nodes where !touched.contains(node) {
-                if let reason = limits.refusal(of: node, after: touched, in: binding.inventory) {
-                    return Excess(step: step.state.step, node: node, reason: reason)
+    /// What the limits would stop, by targets that are certain, in their order; else what they could stop, by all that may be targets.
+    private func excess(
+        of preview: PlanPreview,
+        _ binding: RunBinding,
+        _ limits: TouchLimits
+    ) -> Excess? {
+        for isCertain in [true, false] {
+            var touched: Set<NodeName> = []
+            for step in preview.steps where step.state.action.acting?.effect.changesTheWorld ?? false {
+                if case .computed = step.targets, isCertain {
+                    continue
                 }
-                touched.insert(node)
+                for node in step.targets?.candidates ?? [] where !touched.contains(node) {
+                    if let reason = limits.refusal(of: node, after: touched, in: binding.inventory) {
+                        return Excess(step: step.state.step, node: node, reason: reason, isCertain: isCertain)
+                    }
+                    touched.insert(node)
+                }
             }
         }
         return nil

@@ -59,6 +59,11 @@ struct Run: AsyncParsableCommand {
             return
         }
         let handed = HandedSession(configuration, isQuiet: self.quiet)
+        if let setting = self.configuration.layers.settingOfTheEngine, await handed.isWatched() {
+            Terminal.say("a daemon has the store, and would not heed '--set \(setting)': nothing was started")
+            Terminal.say("help: write it into the configuration, which the daemon reads again within a second")
+            throw ExitCode.askedWrongly
+        }
         try await handed.handOver(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
         // Nobody watches the store: then this process is its engine.
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)

@@ -23,6 +23,11 @@ struct ConfigurationLayersOption: ParsableArguments {
     )
     var settings: [String] = []
 
+    /// The first key that is set and is for whoever carries a run out; the others say where the store is, or what the run is given.
+    var settingOfTheEngine: Substring? {
+        self.settings.first { !$0.hasPrefix("store.") && !$0.hasPrefix("defaults.") }?.prefix { $0 != "=" }
+    }
+
     /// This process's environment and the files of this machine, with what lies upon them.
     var sources: ConfigurationSources {
         var sources = ConfigurationSources.here
@@ -68,12 +73,27 @@ struct ConfigurationOption: ParsableArguments {
     /// An emergency brake must work with a misspelt key in the file.
     func loadForStore() throws -> SelfhealConfiguration {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
-        guard loaded.configuration == nil, let partial = loaded.partial else {
+        guard loaded.configuration == nil else {
             return try self.report(loaded).configuration
         }
         Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+        guard let partial = loaded.partial ?? self.namedStore else {
+            Terminal.say(
+                "nothing was done, since it cannot be told where the store is: '--set store.folder=FOLDER' says so"
+            )
+            throw ExitCode.answerIsNo
+        }
         Terminal.say("the configuration is wrong; here only the store is needed, which is \(partial.storeFolder)")
         return partial
+    }
+
+    /// A configuration of nothing but the store that an option names.
+    private var namedStore: SelfhealConfiguration? {
+        var sources = ConfigurationSources.here
+        sources.settings = self.layers.settings.filter { $0.hasPrefix("store.folder=") }
+        let text = SourceFile(path: self.resolvedPath, text: "cluster: { nodes: [{ host: localhost }] }")
+        let loaded = SelfhealConfiguration.load(.parse(text, features: .configuration), from: sources, baseFolder: ".")
+        return sources.settings.isEmpty ? nil : loaded.configuration
     }
 
     func loadWithIncompleteChannels() throws -> (

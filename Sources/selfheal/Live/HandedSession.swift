@@ -41,6 +41,11 @@ final class HandedSession: Sendable {
         }
     }
 
+    /// Whether a daemon has the store: nobody else can say why something starts.
+    func isWatched() async -> Bool {
+        (try? await self.line.send(.why(runbook: nil)))?.isDone ?? false
+    }
+
     /// Hands the run to whoever watches the store, and looks on until its end; returns when nobody watches, and nothing was done.
     ///
     /// - Throws: the exit status that the run came to.

@@ -42,9 +42,8 @@ extension ServiceFiles {
         }
         var loaded = loaded
         for path in configuration.watchedRunbooks {
-            if let reason = self.obstacle(toWatching: path.value, configuration, loaded.incomplete) {
-                loaded.diagnostics.append(.unwatchableRunbook(path.value, reason, at: path.span))
-            }
+            let found = self.diagnostics(ofWatching: path, configuration, loaded.incomplete)
+            loaded.diagnostics += found.filter { !loaded.diagnostics.contains($0) }
         }
         loaded.diagnostics = loaded.diagnostics.inSourceOrder()
         if loaded.diagnostics.hasErrors {
@@ -53,21 +52,21 @@ extension ServiceFiles {
         return loaded
     }
 
-    private static func obstacle(
-        toWatching path: String,
+    private static func diagnostics(
+        ofWatching path: Spanned<String>,
         _ configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
-    ) -> String? {
-        let file = RunbookFile.load(path)
+    ) -> [Diagnostic] {
+        let file = RunbookFile.load(path.value)
         guard let written = file.plan else {
-            return self.firstError(of: file.diagnostics)
+            return self.firstError(of: file.diagnostics, in: path)
         }
         let settled = SettledPlan(written, by: configuration)
         guard !settled.diagnostics.hasErrors else {
-            return self.firstError(of: settled.diagnostics)
+            return settled.diagnostics
         }
         if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
-            return obstacle
+            return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
         let misfits = FittingPlan.misfits(
             of: self.asked(settled.plan, configuration.watch),
@@ -76,12 +75,13 @@ extension ServiceFiles {
             configuration,
             incomplete: incomplete
         )
-        return self.firstError(of: misfits)
+        return settled.diagnostics + self.firstError(of: misfits, in: path)
     }
 
-    private static func firstError(of diagnostics: [Diagnostic]) -> String? {
-        diagnostics.first { $0.severity == .error }.map { error in
-            error.span.isWholeFile ? error.message : "line \(error.span.start.line): \(error.message)"
+    private static func firstError(of diagnostics: [Diagnostic], in path: Spanned<String>) -> [Diagnostic] {
+        diagnostics.filter { $0.severity == .error }.prefix(1).map { error in
+            let line = error.span.isWholeFile ? "" : "line \(error.span.start.line): "
+            return .unwatchableRunbook(path, line + error.message, cure: error.help)
         }
     }
 }
