@@ -39,6 +39,8 @@ package struct VerificationReport: Sendable {
     package var values: [String]
     /// Ways that conditions never went; empty where the search did not come to its end.
     package var untried: [String]
+    /// Whether the real world may skip a safeguard that the pretend one cannot, with the very values that were given.
+    private var hasGap = false
 
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
@@ -71,14 +73,17 @@ package struct VerificationReport: Sendable {
             )
         }
         for (index, item) in self.items.enumerated() {
-            if case .holds = item.verdict, let doubt = vacuity.doubt(about: item.property) {
-                self.items[index].verdict = .vacuous(reason: doubt)
+            let safeguards = vacuity.untestedSafeguards(of: item.property)
+            if case .holds = item.verdict, let first = safeguards.first {
+                let reason = "'\(first.step)' has a 'when', and was skipped on no path that was tried"
+                self.items[index].verdict = .vacuous(reason: reason)
+                self.hasGap = self.hasGap || safeguards.contains { !$0.decidesByFixedValue }
             }
         }
     }
 
     package var isProved: Bool {
-        self.items.allSatisfy { item in
+        !self.hasGap && self.items.allSatisfy { item in
             switch item.verdict {
             // Who did not expect it hears of it by 'every step can be reached'.
             case .holds, .narrowed, .vacuous: true

@@ -24,13 +24,12 @@ struct Vacuity {
         }
     }
 
-    /// Why a property may hold only in the pretend world: it rests on a step that has a `when`, which never kept it from being done.
-    func doubt(about property: Property) -> String? {
-        let safeguard = self.plan.states.first { _, state in
+    /// The steps that a property rests on and whose `when` never kept them from being done: it may hold only in the pretend world.
+    func untestedSafeguards(of property: Property) -> [PlanState] {
+        self.plan.states.map(\.state).filter { state in
             self.rests(property, on: state) && self.exploration.reached.contains(state.step)
                 && self.exploration.decisions.isNeverSkipped(state)
         }
-        return safeguard.map { "'\($0.state.step)' has a 'when', and was skipped on no path that was tried" }
     }
 
     private func rests(_ property: Property, on state: PlanState) -> Bool {

@@ -56,6 +56,7 @@ import Testing
     @Test func `a gate that the pretend world cannot pass by proves nothing, and that is said`() throws {
         let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
         #expect(report.untried == ["'ask' (line 8) is never skipped"])
+        #expect(!report.isProved)
         #expect(report.items.contains { if case .vacuous = $0.verdict { $0.text == Self.approved } else { false } })
     }
 

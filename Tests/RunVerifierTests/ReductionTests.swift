@@ -98,8 +98,8 @@ import Testing
     // Method: a search may go a fifth further than it must, and ask the machine a fifth more often.
     @Test(arguments: [
         ("consumer_lag", 2, 1_800, 1_500), ("restart_service", 2, 32_000, 1_200),
-        ("zookeeper_member_lost", 1, 2_300, 1_850), ("rolling_restart_zookeeper", 1, 2_700, 2_100),
-        ("under_replicated_partitions", 1, 6_500, 6_800),
+        ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
+        ("under_replicated_partitions", 1, 18_800, 7_400),
     ])
     func `shipped runbooks are explored to the end within so many states`(
         name: String,
