@@ -45,7 +45,7 @@ package enum WatchEffect: Hashable, Sendable {
     /// Look at the node by the monitor of this name, and answer with ``WatchEvent/looked(_:by:at:)``.
     case look(NodeName, by: String = "")
     /// Answered with ``WatchEvent/runBegan(_:runbook:subject:at:)`` or ``WatchEvent/startFailed(runbook:subject:reason:at:)``.
-    case start(Launch)
+    indirect case start(Launch)
     /// The run that a person asked for begins; its end is told by ``WatchEvent/runEnded(_:_:at:)``.
     case carryOut(RunID)
     /// It does not, and why.

@@ -8,7 +8,8 @@ import RunVocabulary
 /// What becomes of the runs that were asked for.
 extension WatchMachine {
     mutating func update(_ run: RunID, _ body: (inout KnownRun) -> Void) {
-        if let index = self.runs.firstIndex(where: { $0.run == run }) {
+        // From the end, and where they lie: what is under way began last, and a thousand have ended before it.
+        if let index = self.runs.indices.last(where: { self.runs[$0].run == run }) {
             body(&self.runs[index])
         }
     }
@@ -79,7 +80,7 @@ extension WatchMachine {
             triggered.ended = now
             triggered.outcome = outcome
         }
-        guard let known = self.runs.first(where: { $0.run == run }), let outcome, outcome != .cancelled
+        guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
         }

@@ -36,9 +36,10 @@ extension WatchMachine {
     ///
     /// One cause often silences several runbooks, so there is one message for all of them. Where most nodes cannot be seen, or one flaps, people know.
     mutating func tellWhatCannotBeTold() {
-        guard !self.wasBlind,
-            self.runbooks.contains(where: { $0.silences.dueAt.map { $0 <= self.now } ?? false && self.mayTell($0) })
-        else {
+        let isDue = self.runbooks.indices.contains { index in
+            self.runbooks[index].silences.dueAt.map { $0 <= self.now } ?? false && self.mayTell(self.runbooks[index])
+        }
+        guard isDue, !self.wasBlind else {
             return
         }
         var texts: [String] = []

@@ -165,7 +165,7 @@ package struct WatchMachine: Hashable, Sendable {
         soonest.add(self.timetable.wakeAt)
         soonest.add(self.heartbeatAt)
         for index in self.runbooks.indices {
-            soonest.add(self.runbooks[index].wakeAt)
+            soonest.add(self.runbooks[index].wakeAt())
         }
         // Nearly always there is none of these.
         if !self.flaps.flapping.isEmpty {

@@ -179,7 +179,9 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// When a condition that holds will have held for long enough.
-    var wakeAt: Instant? {
+    ///
+    /// Changes nothing; a runbook is large, and would be copied for whoever only reads it.
+    mutating func wakeAt() -> Instant? {
         var soonest = Soonest()
         for case .holding(_, let until) in self.findings {
             soonest.add(until)
@@ -244,7 +246,9 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .spent: break
             }
         }
-        self.endPatience(at: moment)
+        if !self.patient.isEmpty {
+            self.endPatience(at: moment)
+        }
     }
 
     /// How long what calls a condition off is waited for.
