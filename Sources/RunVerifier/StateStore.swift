@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// What tells two states of a search apart: a few words without references.
-package protocol StateKey: Hashable, BitwiseCopyable, Sendable {
+public protocol StateKey: Hashable, BitwiseCopyable, Sendable {
     /// Spread over all 64 bits.
     var spread: UInt64 { get }
     /// Any key, for places that hold none.
@@ -10,7 +10,7 @@ package protocol StateKey: Hashable, BitwiseCopyable, Sendable {
 }
 
 /// Spreads a word over all its bits.
-@inlinable package func spreadBits(_ word: UInt64) -> UInt64 {
+@inlinable public func spreadBits(_ word: UInt64) -> UInt64 {
     var word = word
     word = (word ^ (word >> 32)) &* 0xd6e8_feb8_6659_fd93
     word = (word ^ (word >> 32)) &* 0xd6e8_feb8_6659_fd93
@@ -22,8 +22,10 @@ package protocol StateKey: Hashable, BitwiseCopyable, Sendable {
 /// Open addressing with linear probing, at most two thirds full. The keys lie in the table itself, so that most questions cost one look at
 /// memory, which is what a search spends its time on; in the order in which they came they lie once more, with their origins. A state is a
 /// key and the price at which it was reached; a key may be there several times at prices that cannot be compared.
-package struct StateStore<Key: StateKey>: Sendable {
-    @usableFromInline package struct Entry: BitwiseCopyable, Sendable {
+///
+/// Public, because the compiler specialises nothing that is `package` in another module: the benchmark would measure a store four times as slow.
+public struct StateStore<Key: StateKey>: Sendable {
+    @usableFromInline struct Entry: BitwiseCopyable, Sendable {
         @usableFromInline let key: Key
         /// The state it was reached from; itself for a beginning.
         @usableFromInline let parent: UInt32
@@ -39,7 +41,7 @@ package struct StateStore<Key: StateKey>: Sendable {
         }
     }
 
-    @usableFromInline package struct Slot: BitwiseCopyable, Sendable {
+    @usableFromInline struct Slot: BitwiseCopyable, Sendable {
         @usableFromInline let key: Key
         @usableFromInline let price: UInt16
         @usableFromInline let isTaken: Bool
@@ -65,24 +67,24 @@ package struct StateStore<Key: StateKey>: Sendable {
     /// More states than this cannot be numbered.
     package static var stateLimit: Int { Int(UInt32.max) - 1 }
 
-    @inlinable package init() {
+    @inlinable public init() {
         self.mask = (1 << 10) - 1
         self.table = ContiguousArray(repeating: .free, count: 1 << 10)
     }
 
-    @inlinable package var count: Int {
+    @inlinable public var count: Int {
         self.entries.count
     }
 
-    @inlinable package func key(at index: Int) -> Key {
+    @inlinable public func key(at index: Int) -> Key {
         self.entries[index].key
     }
 
-    @inlinable package func price(at index: Int) -> UInt16 {
+    @inlinable public func price(at index: Int) -> UInt16 {
         self.entries[index].price
     }
 
-    @inlinable package func origin(of index: Int) -> (parent: Int, choice: Int) {
+    @inlinable public func origin(of index: Int) -> (parent: Int, choice: Int) {
         (Int(self.entries[index].parent), Int(self.entries[index].choice))
     }
 
@@ -96,7 +98,7 @@ package struct StateStore<Key: StateKey>: Sendable {
     }
 
     /// Whether the state is there at a price that fits.
-    @inlinable package func contains(_ key: Key, where fits: (_ price: UInt16) -> Bool) -> Bool {
+    @inlinable public func contains(_ key: Key, where fits: (_ price: UInt16) -> Bool) -> Bool {
         var slot = Int(truncatingIfNeeded: key.spread) & self.mask
         while self.table[slot].isTaken {
             if self.table[slot].key == key, fits(self.table[slot].price) {
@@ -110,14 +112,14 @@ package struct StateStore<Key: StateKey>: Sendable {
     /// Fetches the place of a key, so that it is near when the key is added soon.
     ///
     /// Fetches do not depend on each other and overlap; additions do not.
-    @inlinable package mutating func warm(_ key: Key) {
+    @inlinable public mutating func warm(_ key: Key) {
         self.warmth ^= self.table[Int(truncatingIfNeeded: key.spread) & self.mask].price
     }
 
     /// Adds a state unless the same one is there at a price that is as good.
     ///
     /// - Returns: its index, or nothing when it is covered.
-    @inlinable package mutating func add(
+    @inlinable public mutating func add(
         _ key: Key,
         price: UInt16,
         parent: Int?,
