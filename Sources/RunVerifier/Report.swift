@@ -83,13 +83,14 @@ package struct VerificationReport: Sendable {
     }
 
     package var isProved: Bool {
-        !self.hasGap && self.items.allSatisfy { item in
-            switch item.verdict {
-            // Who did not expect it hears of it by 'every step can be reached'.
-            case .holds, .narrowed, .vacuous: true
-            case .violated, .open: false
+        !self.hasGap
+            && self.items.allSatisfy { item in
+                switch item.verdict {
+                // Who did not expect it hears of it by 'every step can be reached'.
+                case .holds, .narrowed, .vacuous: true
+                case .violated, .open: false
+                }
             }
-        }
     }
 
     private static func verdict(

@@ -160,13 +160,20 @@ extension RunbookCompiler {
             return scope.following
         }
         let indices = scope.indices.byName
-        let known = indices.keys.filter { !$0.isEmpty }.sorted()
-        let near = DidYouMean.suggestion(for: step.value, among: known).flatMap { indices[$0] }
+        // In the order of the file, which takes no sorting.
+        var known = Array(repeating: "", count: (indices.values.max() ?? 0) + 1)
+        for (name, index) in indices {
+            known[index] = name
+        }
+        known.removeAll(where: \.isEmpty)
+        let meant = DidYouMean.suggestion(for: step.value, among: known)
+        let near = meant.flatMap { indices[$0] }
+        let shown = Set(known.prefix(12) + [meant].compactMap { $0 }).sorted()
         // A step without a name has been reported, and may be the one that is meant.
         if near != nil || indices[""] == nil {
             let isElsewhere = self.environment.steps.contains(step.value)
             self.report(
-                .unknownStep(step.value, at: step.span, known: known, elsewhere: isElsewhere ? scope.role : nil)
+                .unknownStep(step.value, at: step.span, known: shown, elsewhere: isElsewhere ? scope.role : nil)
             )
         }
         self.hasLostJump = self.hasLostJump || near == nil

@@ -60,9 +60,10 @@ struct MisplacedKeys {
             func lacks(_ key: String, _ mapping: YAMLNode) -> Bool {
                 known[mapping.span]?.contains(key) ?? false && mapping[key] == nil
             }
+            let homes = pairs.filter { $0.value.mapping != nil }
             for pair in pairs {
                 if strange.contains(pair.key.span),
-                    let home = pairs.first(where: { $0.key.span != pair.key.span && lacks(pair.key.text, $0.value) })
+                    let home = homes.first(where: { $0.key.span != pair.key.span && lacks(pair.key.text, $0.value) })
                 {
                     self.moves[pair.key.span] = .into(home.key.text)
                 }

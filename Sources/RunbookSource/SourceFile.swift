@@ -230,9 +230,16 @@ extension SourceFile {
         return start..<end
     }
 
-    /// The number of the first line with more bytes than this.
-    package func firstLine(longerThan limit: Int) -> Int? {
-        (1...self.lineCount).first { self.utf8Range(ofLine: $0).count > limit }
+    /// The number of the first line with more bytes than this; it looks at few of them, and needs no file to be made first.
+    package static func firstLine(of bytes: [UInt8], longerThan limit: Int) -> Int? {
+        var start = 0
+        while bytes.count - start > limit {
+            guard let end = bytes[start...start + limit].lastIndex(where: { $0 == 0x0A || $0 == 0x0D }) else {
+                return self.scan(Array(bytes[..<start])).lineStarts.count
+            }
+            start = end + 1
+        }
+        return nil
     }
 
     package func line(_ line: Int) -> String {

@@ -21,11 +21,8 @@ package struct YAMLDocument: Sendable {
         features: YAMLFeatures = .runbook,
         limits: YAMLLimits = YAMLLimits()
     ) -> YAMLDocument {
-        guard file.utf8.count <= limits.bytes else {
-            return Self(refusing: file.path, .fileTooLarge(file.path, limit: limits.bytes))
-        }
-        if file.utf8.count > limits.line, let line = file.firstLine(longerThan: limits.line) {
-            return Self(refusing: file.path, .lineTooLong(line, limit: limits.line, path: file.path))
+        if let excess = Self.excess(of: file.utf8, at: file.path, limits) {
+            return Self(refusing: file.path, excess)
         }
         var screening = TextScreening(of: file, limit: limits.diagnostics)
         guard screening.isReadable else {
@@ -67,8 +64,8 @@ package struct YAMLDocument: Sendable {
         features: YAMLFeatures = .runbook,
         limits: YAMLLimits = YAMLLimits()
     ) -> YAMLDocument {
-        guard bytes.count <= limits.bytes else {
-            return Self(refusing: path, .fileTooLarge(path, limit: limits.bytes))
+        if let excess = Self.excess(of: bytes, at: path, limits) {
+            return Self(refusing: path, excess)
         }
         if let encoding = TextScreening.foreignEncoding(of: bytes) {
             return Self(refusing: path, .foreignEncoding(encoding, path: path))
@@ -83,6 +80,15 @@ package struct YAMLDocument: Sendable {
         let place = file.span(utf8Range: start..<min(start + 3, file.utf8.count))
         let byte = offset < bytes.count ? bytes[offset] : 0
         return Self(file: file, root: nil, diagnostics: [.invalidUTF8(byte, at: place)])
+    }
+
+    private static func excess(of bytes: [UInt8], at path: String, _ limits: YAMLLimits) -> Diagnostic? {
+        guard bytes.count <= limits.bytes else {
+            return .fileTooLarge(path, limit: limits.bytes)
+        }
+        return SourceFile.firstLine(of: bytes, longerThan: limits.line).map {
+            .lineTooLong($0, limit: limits.line, path: path)
+        }
     }
 
     private init(file: SourceFile, root: YAMLNode?, diagnostics: [Diagnostic]) {

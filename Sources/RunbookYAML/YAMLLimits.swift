@@ -26,7 +26,7 @@ package struct YAMLLimits: Hashable, Sendable {
         bytes: Int = 16 << 20,
         depth: Int = 64,
         nodes: Int = 200_000,
-        keys: Int = 10_000,
+        keys: Int = 2_000,
         line: Int = 1 << 20,
         diagnostics: Int = 100
     ) {

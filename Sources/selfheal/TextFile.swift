@@ -22,6 +22,8 @@ enum TextFile {
         }
         defer { close(descriptor) }
         var bytes: [UInt8] = []
+        var status = stat()
+        bytes.reserveCapacity(fstat(descriptor, &status) == 0 ? min(status.st_size, self.sizeLimit) : 0)
         var buffer = [UInt8](repeating: 0, count: 64 * 1024)
         while true {
             let count = buffer.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }

@@ -285,7 +285,8 @@ import Testing
         let text = report.text(of: try Prover.plan(Prover.runbook(Self.start)), took: .seconds(1))
         let exploration = report.exploration
         #expect(exploration.found > 150 && exploration.found > exploration.states)
-        let limit = "\(exploration.found) states were found, and \(exploration.states) of them explored: it may find 150"
+        let limit =
+            "\(exploration.found) states were found, and \(exploration.states) of them explored: it may find 150"
         #expect(text.contains("\(limit); --max-states allows more"), "\(text)")
         #expect(text.contains("assume fewer"))
         #expect(text.contains("explored, by pieces of bad luck: "))
