@@ -139,7 +139,7 @@ extension IntegrationTests {
                 try await life.says("\(path): 1 error", times: 2)
                 let good = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n"
                 _ = try Selfheal.write(good, "a.yaml", in: folder)
-                try await life.says("\(path): 1 steps, no errors")
+                try await life.says("\(path): 1 step, no errors")
             }
         }
 
