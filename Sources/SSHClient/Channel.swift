@@ -16,10 +16,13 @@ internal import CLibssh
         case requesting
         case running
         case closing
+        /// Given back to libssh; whoever still has the channel in hand does nothing more with it.
+        case freed
     }
 
-    let pointer: ssh_channel
-    var state = State.opening
+    var state = State.opening {
+        willSet { precondition(self.state != .freed, "a freed channel stays freed") }
+    }
     /// When our wish to close was first expressed.
     var closingSince: BootTime?
     /// Whose channel this is; `nil` once the command has its result, or was given up.
@@ -33,17 +36,21 @@ internal import CLibssh
     var hasAllOutput = false
     var isClosedByPeer = false
 
-    private unowned let connection: Connection
+    private let handle: ssh_channel
     private var hasSentEnd = false
     private var hasSentClose = false
 
-    init(_ pointer: ssh_channel, on connection: Connection) {
-        unsafe self.pointer = pointer
-        self.connection = connection
+    init(_ pointer: ssh_channel) {
+        unsafe self.handle = pointer
+    }
+
+    var pointer: ssh_channel {
+        precondition(self.state != .freed, "a freed channel is not handed to libssh")
+        return unsafe self.handle
     }
 
     /// What libssh's callbacks are told apart by.
-    var address: UInt { unsafe UInt(bitPattern: self.pointer) }
+    var address: UInt { unsafe UInt(bitPattern: self.handle) }
 
     var isInUse: Bool { self.command != nil || self.tunnel != nil }
 

@@ -202,16 +202,18 @@ internal import CLibssh
     func makeChannel() -> Channel? {
         guard let pointer = unsafe ssh_channel_new(self.session) else { return nil }
         unsafe ssh_set_channel_callbacks(pointer, self.callbacks)
-        let channel = unsafe Channel(pointer, on: self)
+        let channel = unsafe Channel(pointer)
         self.channels[channel.address] = channel
         return channel
     }
 
     /// Gives a channel back to libssh, which keeps it until the server has let go of it too.
     func free(_ channel: Channel) {
-        guard self.channels.removeValue(forKey: channel.address) != nil else { return }
+        guard channel.state != .freed else { return }
+        self.channels[channel.address] = nil
         unsafe ssh_remove_channel_callbacks(channel.pointer, self.callbacks)
         unsafe ssh_channel_free(channel.pointer)
+        channel.state = .freed
     }
 
     /// How many packets have come in, whichever call took them in.

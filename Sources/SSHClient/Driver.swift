@@ -217,7 +217,8 @@ final class Driver {
     }
 
     func dropIfUnused(_ pool: HostPool) {
-        guard pool.isUnused else { return }
+        // A way that ends late still knows a pool that was dropped, whose host may have a new one by now.
+        guard pool.isUnused, self.pools[pool.host] === pool else { return }
         self.pools[pool.host] = nil
         self.sleepers[pool.id] = nil
     }

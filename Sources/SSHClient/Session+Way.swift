@@ -72,7 +72,7 @@ extension Session {
                 channel.state = .closing
                 tunnel.lost("\(self.host.label) closed the way to \(tunnel.address)")
             }
-        case .closing:
+        case .closing, .freed:
             return
         }
     }
