@@ -5,6 +5,7 @@ import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookTesting
+import TestSupport
 import Testing
 
 @Suite struct CoverageTests {
@@ -149,5 +150,24 @@ import Testing
         // The undo stands at a line of its own.
         let undo = try #require(plan.regions.first { $0.role == .undo }?.states.first)
         #expect(walked.contains { $0.place == undo.place && $0.exit.text == "succeeded" })
+    }
+
+    @Test func `an excuse for what was walked is pointed at`() throws {
+        let source = MarkedSource(
+            """
+            tests: runbook.yaml
+            cases:
+              - case: nobody answers
+                cluster: { zookeeper: { zk1: {}, zk2: {}, zk3: { state: down } } }
+                start: { at: 0s }
+                expect: { outcome: escalated }
+            cannot_be_walked:
+              - ❶{ step: may_i, on: unanswered, because: somebody always answers }❶
+            """
+        )
+        var report = TestReport()
+        _ = report.run(try #require(Tried.read(source.file).file), at: source.file.path, of: try Tried.firstRunbook())
+        #expect(report.refuted.map(\.code.number) == [645])
+        #expect(report.refuted.first?.span == source["❶"])
     }
 }

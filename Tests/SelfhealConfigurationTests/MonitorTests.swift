@@ -164,4 +164,16 @@ import Testing
         }
         #expect(loaded.configuration == nil)
     }
+
+    @Test(arguments: [
+        ("ssh: { user: us, ❶agent❶: true }", UInt16(525)),
+        ("ssh: { user: us, identity_file: key }\nmonitoring: { vantage: [❶a❶, b, c, d, e, f] }", 580),
+    ])
+    func `who asks others over SSH names one key, and few of them`(text: String, code: UInt16) {
+        let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
+        let nodes = "abcdef".map { "{ name: \($0), host: \($0), ssh: { host_key: \(key) } }" }
+        let loaded = Loaded("cluster: { nodes: [\(nodes.joined(separator: ", "))] }\n\(text)\n")
+        #expect(loaded.diagnostics.map(\.code.number) == [code], "\(loaded.found)")
+        #expect(loaded.diagnostics.first?.span == loaded.source["❶"])
+    }
 }
