@@ -71,6 +71,7 @@ package struct PlanPreview: Sendable {
     /// The selections whose nodes are certain, of the runbook that is being walked.
     private var selections: Set<String> = []
     private let plan: Plan
+    private let longestLook: Milliseconds
     private var bounds: ListBound
     package private(set) var steps: [Step] = []
     /// Of the main list; the lists at the end of a run come on top.
@@ -97,6 +98,7 @@ package struct PlanPreview: Sendable {
         context.resolveSelections()
         self.context = context
         self.plan = binding.plan
+        self.longestLook = binding.inventory.longestLook
         self.growing = binding.plan.growingVariables
         self.bounds = ListBound(inventory: binding.inventory.nodes.count, names: [:])
         self.know(binding.plan.selections)
@@ -164,7 +166,7 @@ package struct PlanPreview: Sendable {
     private mutating func add(_ region: RegionID, depth: Int) -> Length {
         let states = self.plan[region].states
         var times: [(best: Milliseconds, worst: Milliseconds)] = []
-        for state in states {
+        for (place, state) in states.enumerated() {
             let elements = self.elements(of: state.action)
             let targets = elements?.targets ?? self.targets(of: state.action)
             self.remember(state, targets)
@@ -188,6 +190,8 @@ package struct PlanPreview: Sendable {
             if let inside = self.times(inside: state, elements, depth) {
                 (best, worst) = inside
             }
+            let planned = self.context.step(StateID(region: region, index: place))
+            worst = worst + self.longestLook * planned.mostLooks(onTargets: targets?.most ?? 1, in: self.plan)
             if let deadline = state.deadline {
                 worst = min(worst, deadline + self.stopping(of: state))
                 best = min(best, deadline)

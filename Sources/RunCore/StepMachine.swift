@@ -183,7 +183,7 @@ struct StepMachine: Hashable, Sendable {
         case .guarding(let request):
             self.ask(again: request, for: self.planned.state.when.map { [$0] } ?? [], &context)
         case .preparing(let request):
-            self.ask(again: request, for: self.preparedExpressions(context), &context)
+            self.ask(again: request, for: self.planned.preparedExpressions(in: context.plan), &context)
         case .probing(let request, let order): context.ask(for: .probe(request, order))
         case .asking(let gate): context.ask(for: .openGate(gate.gate))
         case .telling(let notice): context.ask(for: .tell(notice))
@@ -254,17 +254,9 @@ struct StepMachine: Hashable, Sendable {
         }
     }
 
-    /// What decides when the step begins; at a gate it is what the steps behind it would touch.
-    private func preparedExpressions(_ context: RunContext) -> [Expression] {
-        guard case .approve = self.planned.state.action else {
-            return self.planned.readsAtEntry
-        }
-        return self.planned.readsAtEntry + self.planned.reach(in: context.plan).expressions()
-    }
-
     private mutating func prepare(_ context: inout RunContext) -> StepCompletion? {
         var stale: [NodeName] = []
-        for expression in self.preparedExpressions(context) {
+        for expression in self.planned.preparedExpressions(in: context.plan) {
             for node in context.staleNodes(for: expression) where !stale.contains(node) {
                 stale.append(node)
             }

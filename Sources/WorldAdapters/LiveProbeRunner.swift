@@ -17,7 +17,7 @@ package import SSHClient
 /// as unknown.
 package struct LiveProbeRunner: ProbeRunner {
     /// How many targets are looked at at once.
-    private static let width = 256
+    private static let width = Inventory.lookWidth
     /// Of brokers fewer: what one of them tells of a large cluster is long.
     private static let brokerWidth = 32
     let prober: SocketProber
@@ -39,7 +39,7 @@ package struct LiveProbeRunner: ProbeRunner {
         transfer: CurlTransfer? = nil,
         trustedAuthorities: String? = nil,
         resolverFile: String = "/etc/resolv.conf",
-        observationTimeout: Milliseconds = .seconds(3)
+        observationTimeout: Milliseconds = Inventory.lookTimeout
     ) {
         self.prober = prober
         self.client = client

@@ -169,4 +169,21 @@ import Testing
         let preview = PlanPreview(of: binding)
         #expect(preview.steps.map { binding.plan[$0.region].role } == [.main, .onFailure])
     }
+
+    @Test(arguments: [
+        ("when: CONDITION, pause: 1m", 1),
+        ("set: { fine: CONDITION }", 1),
+        ("wait: { targets: some, tcp: { port: app }, until: CONDITION }, timeout: 1m", 1),
+        ("require: CONDITION, run: { targets: some, command: [a], effect: changes }, timeout: 1m", 2),
+        (
+            "require: CONDITION, run: { targets: some, command: [a], effect: reads }, timeout: 1m, retry: { attempts: 3 }",
+            6
+        ),
+    ])
+    func `each look that a condition may wait for is in the longest time`(step: String, looks: Int) throws {
+        func longest(_ condition: String) throws -> Milliseconds {
+            try self.preview("  - { id: it, \(step.replacing("CONDITION", with: "'\(condition)'")) }").longest
+        }
+        #expect(try longest("some.all(n, n.serving)") == longest("size(some) > 1") + Inventory.lookTimeout * looks)
+    }
 }
