@@ -260,7 +260,7 @@ extension EverydayReader {
 
     mutating func node(of scalar: YAMLScalar) -> YAMLNode {
         self.nodeCount += 1
-        return YAMLNode(kind: .scalar(scalar), span: scalar.span)
+        return YAMLNode(scalar)
     }
 
     /// A value that is left out.

@@ -278,10 +278,7 @@ package struct MappingReader {
     }
 
     package mutating func requiredText(_ key: String, because help: String? = nil) -> Spanned<String>? {
-        guard self.require(key, because: help) != nil else {
-            return nil
-        }
-        return self.text(key)
+        self.require(key, because: help).flatMap { self.text($0, key) }
     }
 
     package func text(_ node: YAMLNode, _ key: String, isInList: Bool = false) -> Spanned<String>? {
@@ -370,7 +367,9 @@ package struct MappingReader {
         _ key: String,
         besides others: [Word] = []
     ) -> Spanned<Word>? where Word.RawValue == String {
-        guard let word = Word(rawValue: text.value), !others.contains(where: { $0.rawValue == text.value }) else {
+        guard let word = Word(rawValue: text.value),
+            others.isEmpty || !others.contains(where: { $0.rawValue == text.value })
+        else {
             let known = Word.allCases.filter { word in !others.contains { $0.rawValue == word.rawValue } }
             self.refuse(text, for: key, known: known.map(\.rawValue))
             return nil

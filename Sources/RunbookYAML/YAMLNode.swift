@@ -15,19 +15,61 @@ package struct YAMLNode: Hashable, Sendable {
         case mapping([YAMLPair])
     }
 
-    package var kind: Kind
+    /// Half as large as kind, span and alias side by side: the tree is most of what is made of a long file.
+    private enum Storage: Hashable, Sendable {
+        case scalar(YAMLScalar)
+        case sequence([YAMLNode], SourceSpan)
+        case mapping([YAMLPair], SourceSpan)
+        /// What was written at another place.
+        indirect case moved(Kind, SourceSpan, alias: SourceSpan?)
+    }
+
+    private let storage: Storage
+
+    package init(kind: Kind, span: SourceSpan, alias: SourceSpan? = nil) {
+        self.storage =
+            switch (kind, alias) {
+            case (.scalar(let scalar), nil) where scalar.span == span: .scalar(scalar)
+            case (.sequence(let nodes), nil): .sequence(nodes, span)
+            case (.mapping(let pairs), nil): .mapping(pairs, span)
+            default: .moved(kind, span, alias: alias)
+            }
+    }
+
+    init(_ scalar: YAMLScalar) {
+        self.storage = .scalar(scalar)
+    }
+
+    package var kind: Kind {
+        get {
+            switch self.storage {
+            case .scalar(let scalar): .scalar(scalar)
+            case .sequence(let nodes, _): .sequence(nodes)
+            case .mapping(let pairs, _): .mapping(pairs)
+            case .moved(let kind, _, _): kind
+            }
+        }
+        set { self = Self(kind: newValue, span: self.span, alias: self.alias) }
+    }
+
     /// From the first to behind the last character of the value itself.
     ///
     /// Anchors, comments and blank lines around it are left out; a value that is not given at all is an empty
     /// span behind its colon.
-    package var span: SourceSpan
-    /// Where the alias stands that brought the value here; `span` is then the anchored value's.
-    package var alias: SourceSpan?
+    package var span: SourceSpan {
+        get {
+            switch self.storage {
+            case .scalar(let scalar): scalar.span
+            case .sequence(_, let span), .mapping(_, let span), .moved(_, let span, _): span
+            }
+        }
+        set { self = Self(kind: self.kind, span: newValue, alias: self.alias) }
+    }
 
-    package init(kind: Kind, span: SourceSpan, alias: SourceSpan? = nil) {
-        self.kind = kind
-        self.span = span
-        self.alias = alias
+    /// Where the alias stands that brought the value here; `span` is then the anchored value's.
+    package var alias: SourceSpan? {
+        get { if case .moved(_, _, let alias) = self.storage { alias } else { nil } }
+        set { self = Self(kind: self.kind, span: self.span, alias: newValue) }
     }
 }
 
