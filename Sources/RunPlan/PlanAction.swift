@@ -105,7 +105,7 @@ package struct WaitAction: Hashable, Sendable, Codable {
 /// What is looked at.
 ///
 /// Ports are names of the node's ports (`client`, `broker`, `admin`) or numbers as text.
-package enum ProbeSpecification: Hashable, Sendable, Codable {
+package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     case tcp(port: String)
     case http(HTTPQuestion)
     case zookeeper(ask: [ZooKeeperQuestion])

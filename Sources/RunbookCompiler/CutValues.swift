@@ -25,7 +25,7 @@ enum CutValues {
                     && ($0.utf8Range.contains(offset) || $0.utf8Range.contains(diagnostic.span.start.offset))
             }
         }
-        let broken = Set(diagnostics.compactMap(value))
+        let broken = values.isEmpty ? [] : Set(diagnostics.compactMap(value))
         guard !broken.isEmpty else {
             return diagnostics
         }

@@ -17,6 +17,8 @@ struct RegionScope {
     var impliedTargets: Expression?
     /// The step being compiled.
     var current = 0
+    /// What the last `run` that was compiled runs.
+    var commands: [RuleRegion.Command] = []
 
     var following: Destination {
         self.current + 1 < self.count ? .state(self.current + 1) : .end
@@ -42,13 +44,13 @@ extension RunbookCompiler {
     mutating func region(
         _ role: RegionRole,
         _ steps: [StepSyntax],
-        _ list: StepList,
+        _ place: StepList,
         in outer: TypeScope? = nil
     ) -> RegionID {
         let id = RegionID(self.regions.count)
         self.regions.append(PlanRegion(id: id, role: role, states: []))
         var types = outer ?? self.outerScope(of: role)
-        types.addSteps(of: list)
+        types.addSteps(of: place)
         var scope = RegionScope(
             types: types,
             indices: StepIndices(steps),
@@ -58,16 +60,19 @@ extension RunbookCompiler {
         var states: [PlanState] = []
         states.reserveCapacity(steps.count)
         var graph = StateGraph(capacity: steps.count)
+        var list = RuleRegion(steps: steps)
         let hadLostJump = self.hasLostJump
         self.hasLostJump = false
         for index in steps.indices {
             scope.current = index
             let state = self.state(steps[index], &scope)
+            list.add(state.action, scope, known: self.environment.steps, regions: self.regions)
             graph.append(state)
             states.append(state)
         }
         self.checkFlow(&states, steps, graph)
-        self.graphs[id] = graph
+        (list.states, list.graph) = (states, graph)
+        self.lists[id] = list
         self.hasLostJump = hadLostJump
         self.regions[id.index].states = states
         return id

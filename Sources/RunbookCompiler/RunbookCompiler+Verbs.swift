@@ -13,7 +13,7 @@ extension RunbookCompiler {
         switch step.verb {
         case .probe(let syntax): self.probe(syntax, step, scope)
         case .wait(let syntax): self.wait(syntax, step, scope)
-        case .run(let syntax): self.run(syntax, step, scope)
+        case .run(let syntax): self.run(syntax, step, &scope)
         case .request(let syntax): self.request(syntax, step, scope)
         case .approve(let syntax): self.approve(syntax, scope)
         case .notify(let syntax): self.notify(syntax, scope)
@@ -150,7 +150,7 @@ extension RunbookCompiler {
 
     // MARK: Acting
 
-    private mutating func run(_ syntax: RunSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
+    private mutating func run(_ syntax: RunSyntax, _ step: StepSyntax, _ scope: inout RegionScope) -> PlanAction? {
         let implied = scope.impliedTargets.map { Targets(nodes: $0) }
         let isLocal = syntax.local?.value ?? false
         if isLocal, let given = syntax.targets {
@@ -187,7 +187,8 @@ extension RunbookCompiler {
         if case .command = command, !environment.isEmpty {
             action.environment = environment
         }
-        action.knownEffect = syntax.knownEffect
+        scope.commands = syntax.knownCommands
+        action.knownEffect = syntax.knownEffect(of: scope.commands)
         action.become = self.become(syntax, isLocal: isLocal)
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }
         action.input = syntax.input.flatMap { self.sentTemplate($0, in: types) }

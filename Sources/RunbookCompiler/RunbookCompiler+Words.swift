@@ -14,7 +14,7 @@ extension RunbookCompiler {
     mutating func checkWords(_ cel: CELExpression, _ scope: TypeScope, _ span: (Range<Int>) -> SourceSpan) {
         // Most expressions compare nothing with a text.
         let text = cel.text
-        guard text.holds("'") || text.holds("\""), text.holds("==") || text.holds("!=") || text.holds(" in ") else {
+        guard text.holds("=") || text.holds(" in "), text.holds("'") || text.holds("\"") else {
             return
         }
         var comparisons = WordComparisons(cel, scope, self.syntax)

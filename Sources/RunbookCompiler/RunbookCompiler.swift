@@ -37,8 +37,8 @@ package struct RunbookCompiler {
     var hasLostJump = false
     /// Whether some step may lose data, so that the gates before it are looked at.
     var mayEndangerData = false
-    /// The arrows of each list of steps that is this runbook's own.
-    var graphs: [RegionID: StateGraph] = [:]
+    /// Each list of steps that is this runbook's own, as the rules look at it.
+    var lists: [RegionID: RuleRegion] = [:]
     /// What the runbooks lock that are called.
     var calledLocks: [PlanLock] = []
     /// What each step can see, when an editor wants to know.
@@ -159,7 +159,7 @@ package struct RunbookCompiler {
         let rules = ExpertRules(
             syntax: self.syntax,
             plan: plan,
-            graphs: self.graphs,
+            lists: self.lists,
             stepUse: self.stepUse,
             warnings: self.diagnostics
         )

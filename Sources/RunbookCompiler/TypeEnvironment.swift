@@ -117,6 +117,14 @@ final class StepTypes {
         self.places[name] != nil
     }
 
+    /// Whether a step of this name begins before the other.
+    func stands(_ name: String, above step: StepSyntax) -> Bool {
+        guard let place = self.places[name], let other = self.places[step.name.value] else {
+            return false
+        }
+        return place < other
+    }
+
     /// The type of a step that can be seen from steps of one of these lists.
     func type(of name: String, from lists: [StepList]) -> CELRecordType? {
         guard let place = self.places[name] else {

@@ -121,7 +121,7 @@ extension MappingReader {
     }
 
     func plain(_ text: Spanned<String>?, _ key: String) -> Spanned<String>? {
-        if let text, text.value.contains("${{") {
+        if let text, text.value.holds("${{") {
             self.sink.report(.nothingPutIn(key, at: text.span))
         }
         return text

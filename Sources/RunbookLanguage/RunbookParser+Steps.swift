@@ -385,7 +385,11 @@ extension RunbookParser {
             return (reader.interval(key), nil)
         }
         // Nearly all are durations, and right: what looks like one is looked at by characters only when it is not.
-        if Milliseconds(text: scalar.text) != nil || Self.looksLikeDuration(scalar.text) {
+        let length = Milliseconds(text: scalar.text)
+        if let length, length > .zero {
+            return (Spanned(length, at: node.span), nil)
+        }
+        if length != nil || Self.looksLikeDuration(scalar.text) {
             return (reader.interval(key), nil)
         }
         return (nil, reader.expression(node, key))
@@ -450,7 +454,7 @@ extension RunbookParser {
     }
 
     private func retry(_ node: YAMLNode) -> RetrySyntax? {
-        let help = "write retry: { attempts: \(node.scalar?.text ?? "3") }"
+        var help: String { "write retry: { attempts: \(node.scalar?.text ?? "3") }" }
         guard var reader = MappingReader(node, what: "'retry'", sink: self.sink, help: help) else {
             return nil
         }

@@ -380,26 +380,26 @@ package struct TargetsSyntax: Sendable {
     /// Nothing when it is no expression, which has been reported.
     package var nodes: ExpressionSyntax?
     package var span: SourceSpan
-    package var expected: Spanned<ClosedRange<Int>>?
+    @OutOfLine package var expected: Spanned<ClosedRange<Int>>?
 }
 
 package struct RunSyntax: Sendable {
     package enum Command: Sendable {
-        case service(name: Spanned<String>, verb: Spanned<String>)
+        indirect case service(name: Spanned<String>, verb: Spanned<String>)
         case command([TemplateSyntax])
-        case script(ScriptSyntax)
+        indirect case script(ScriptSyntax)
     }
 
     package var targets: TargetsSyntax?
-    package var local: Spanned<Bool>?
+    @OutOfLine package var local: Spanned<Bool>?
     package var command: Command?
     package var environment: [EnvironmentSyntax] = []
     package var effect: Spanned<EffectClass>?
     /// Whether an effect was given that there is not, which has been reported.
     package var hasWrongEffect = false
-    package var repeating: Spanned<RepeatPolicy>?
-    package var batch: BatchSyntax?
-    package var become: Spanned<BecomeSyntax>?
+    @OutOfLine package var repeating: Spanned<RepeatPolicy>?
+    @OutOfLine package var batch: BatchSyntax?
+    @OutOfLine package var become: Spanned<BecomeSyntax>?
     package var directory: TemplateSyntax?
     package var input: TemplateSyntax?
 }

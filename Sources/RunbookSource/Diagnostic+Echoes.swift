@@ -7,6 +7,10 @@ extension Sequence<Diagnostic> {
     /// A step that was renamed at its definition is unknown in ten other places. All of them are named, and the message is one.
     package func withoutEchoes() -> [Diagnostic] {
         let all = Array(self)
+        // What the rules advise has no echoes.
+        guard all.indices.contains(where: { all[$0].code.number < 400 }) else {
+            return all
+        }
         var kept: [Diagnostic] = []
         var first: [Echo: Int] = [:]
         let crowded = all.filter { $0.code.number == 113 }

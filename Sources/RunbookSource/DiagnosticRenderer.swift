@@ -40,12 +40,23 @@ package struct DiagnosticRenderer: Sendable {
 
     /// All of them in the given order, a newline after each.
     package func render(_ diagnostics: some Sequence<Diagnostic>) -> String {
+        var text = ""
+        self.render(Array(diagnostics)) { text += $0 }
+        return text
+    }
+
+    /// The same, handed over in pieces as they are ready.
+    package func render(_ diagnostics: [Diagnostic], to take: (String) -> Void) {
         var text = TextBuffer()
-        for diagnostic in diagnostics {
-            self.write(diagnostic, to: &text)
+        for index in diagnostics.indices {
+            self.write(diagnostics[index], to: &text)
             text.write("\n")
+            if text.isFull {
+                take(text.string)
+                text.removeAll()
+            }
         }
-        return text.string
+        take(text.string)
     }
 
     private func write(_ diagnostic: Diagnostic, to text: inout TextBuffer) {

@@ -9,6 +9,13 @@ struct TextBuffer {
 
     var string: String { String(decoding: self.bytes, as: UTF8.self) }
 
+    /// Whether it has as much as a pipe takes at once.
+    var isFull: Bool { self.bytes.count >= 64 << 10 }
+
+    mutating func removeAll() {
+        self.bytes.removeAll(keepingCapacity: true)
+    }
+
     mutating func write(_ text: String) {
         var text = text
         text.withUTF8 { self.bytes.append(contentsOf: $0) }

@@ -11,15 +11,13 @@ private typealias Code = Diagnostic.Code
 
 /// What is easily forgotten: whom a symptom points at, what must be undone, what a restart destroys.
 enum CareRules {
+    static func check(_ act: RuleRegion.Act, in region: RuleRegion) -> [Diagnostic] {
+        self.reporter(act, region)
+    }
+
     static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
-        var found: [Diagnostic] = []
-        for region in regions {
-            for act in region.acts {
-                found += self.reporter(act, region)
-            }
-            found += self.withoutEvidence(region, regions, rules)
-        }
-        return found + self.leftBehind(regions, rules) + self.massFailure(regions, rules)
+        regions.flatMap { self.withoutEvidence($0, regions, rules) } + self.leftBehind(regions, rules)
+            + self.massFailure(regions, rules)
             + self.idleUndo(regions, rules)
     }
 
@@ -160,7 +158,7 @@ enum CareRules {
             ]
         }
         guard rules.plan.undoesOnFailure != true,
-            let key = regions.lazy.flatMap(\.steps).compactMap(\.undoKey).first
+            let key = regions.flatMap(\.undoable).first?.undoKey
         else {
             return []
         }

@@ -9,17 +9,17 @@ private typealias Code = Diagnostic.Code
 
 /// What commands are known to do, and what their steps say of them: each judged by itself, whatever stands around it.
 enum CommandRules {
+    static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+        guard act.isFamiliar || act.isMarked else {
+            return []
+        }
+        return self.tooMild(act) + self.killed(act) + self.givesDataAway(act) + self.oldOption(act)
+            + self.fullSpeed(act) + self.areYouOkay(act)
+    }
+
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         var found: [Diagnostic] = []
         for region in regions {
-            for act in region.acts where act.isFamiliar || act.isMarked {
-                found += self.tooMild(act)
-                found += self.killed(act)
-                found += self.givesDataAway(act)
-                found += self.oldOption(act)
-                found += self.fullSpeed(act)
-                found += self.areYouOkay(act)
-            }
             found += region.requests.flatMap { self.tooMild($0.syntax) }
             found += region.probing.flatMap { self.changingProbe($0) + self.areYouOkay($0) }
         }
@@ -264,21 +264,14 @@ enum CommandRules {
 
 extension RunSyntax {
     /// What its commands are known to do, where its step says less: whoever guards goes by this, and a word in a runbook switches nobody off.
-    var knownEffect: EffectClass? {
+    func knownEffect(of commands: [RuleRegion.Command]) -> EffectClass? {
         guard let declared = self.effect?.value, declared != .wipes else {
             return nil
         }
-        // Most commands are ruled out by their first word.
-        if case .command(let words)? = self.command, let first = words.first, !KnownCommand.mayBegin(with: first.text) {
-            return nil
-        }
         var effect = declared
-        for (words, span) in self.commands {
-            let command = RuleRegion.Command(words: words, span: span)
-            for known in [command.known] + command.inside.map(\.known) {
-                if let needed = known?.effect, !effect.covers(needed) {
-                    effect = needed.covers(effect) ? needed : .wipes
-                }
+        for index in commands.indices {
+            if let needed = commands[index].known?.effect, !effect.covers(needed) {
+                effect = needed.covers(effect) ? needed : .wipes
             }
         }
         return effect == declared ? nil : effect

@@ -10,30 +10,35 @@ import RunbookSource
 private typealias Code = Diagnostic.Code
 
 /// What counts as evidence that something works.
-enum EvidenceRules {
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
-        let ensembles = rules.selections(ofRole: "zookeeper")
-        var found: [Diagnostic] = []
-        for region in regions {
-            found += self.probesForNobody(region, rules)
-            found += region.graph.jumpsBack ? [] : self.readTooEarly(region)
-            if !ensembles.isEmpty {
-                for act in region.acts where act.isFamiliar || act.commands.isEmpty {
-                    found += self.brokerWithoutQuorum(act, ensembles, rules)
-                }
-                found += region.waits.flatMap { self.portAlone(region.steps[$0], ensembles) }
-            }
+struct EvidenceRules {
+    private let rules: ExpertRules
+    /// The selections of ZooKeeper's members, sorted.
+    private let ensembles: [String]
+
+    init(_ rules: ExpertRules) {
+        self.rules = rules
+        self.ensembles = rules.selections(ofRole: "zookeeper").sorted()
+    }
+
+    func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+        self.ensembles.first.map { self.brokerWithoutQuorum(act, of: $0) } ?? []
+    }
+
+    func check(_ regions: [RuleRegion]) -> [Diagnostic] {
+        regions.flatMap { region in
+            self.probesForNobody(region) + self.readTooEarly(region)
+                + region.waits.flatMap { self.portAlone(region.steps[$0]) }
         }
-        return found
     }
 
     /// A probe succeeds when it has looked, whatever it saw: before an act it holds nothing up.
-    private static func probesForNobody(_ region: RuleRegion, _ rules: ExpertRules) -> [Diagnostic] {
+    private func probesForNobody(_ region: RuleRegion) -> [Diagnostic] {
         guard let lastAct = region.acts.last(where: { $0.effect.changesTheWorld })?.index else {
             return []
         }
-        return region.steps[..<lastAct].compactMap { step in
-            guard case .probe = step.verb, !rules.stepUse.isRead(step.name.value) else {
+        return region.probes.compactMap { index in
+            let step = region.steps[index]
+            guard index < lastAct, !self.rules.stepUse.isRead(step.name.value) else {
                 return nil
             }
             return .advice(
@@ -46,15 +51,15 @@ enum EvidenceRules {
     }
 
     /// What is asked of a step that stands further down, where nothing leads back: it cannot have run.
-    private static func readTooEarly(_ region: RuleRegion) -> [Diagnostic] {
-        var indices: [String: Int] = [:]
-        for (index, step) in region.steps.enumerated() {
-            indices[step.name.value] = index
+    private func readTooEarly(_ region: RuleRegion) -> [Diagnostic] {
+        guard !region.readingAhead.isEmpty, !region.graph.jumpsBack else {
+            return []
         }
-        return region.steps.enumerated().flatMap { index, step in
-            step.conditions.compactMap { condition in
-                let names = condition.cel?.referencedPaths.filter { $0.root == "steps" && $0.path.count > 1 } ?? []
-                guard let late = names.lazy.map({ $0.path[1] }).first(where: { indices[$0] ?? -1 >= index }) else {
+        let indices = StepIndices(region.steps).byName
+        return region.readingAhead.flatMap { index in
+            let step = region.steps[index]
+            return step.conditions.compactMap { condition -> Diagnostic? in
+                guard let late = condition.step(where: { indices[$0] ?? -1 >= index }) else {
                     return nil
                 }
                 return .advice(
@@ -68,9 +73,9 @@ enum EvidenceRules {
     }
 
     /// An open port of a ZooKeeper member says nothing about its quorum.
-    private static func portAlone(_ step: StepSyntax, _ ensembles: Set<String>) -> [Diagnostic] {
+    private func portAlone(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, case .tcp? = wait.probe,
-            let names = wait.targets?.nodes?.cel?.freeNames, names.contains(where: { ensembles.contains($0) }),
+            let names = wait.targets?.nodes?.cel?.freeNames, names.contains(where: { self.ensembles.contains($0) }),
             let until = wait.until, until.cel?.text.contains("!") == false
         else {
             return []
@@ -86,23 +91,18 @@ enum EvidenceRules {
     }
 
     /// A broker that starts without a quorum blocks, and exits.
-    private static func brokerWithoutQuorum(
-        _ act: RuleRegion.Act,
-        _ ensembles: Set<String>,
-        _ rules: ExpertRules
-    ) -> [Diagnostic] {
+    private func brokerWithoutQuorum(_ act: RuleRegion.Act, of ensemble: String) -> [Diagnostic] {
         guard let effect = act.effect(onService: "kafka"), effect == .starts || effect == .restarts,
             act.step.require == nil
         else {
             return []
         }
-        let isProved = rules.plan.properties.contains { property in
+        let isProved = self.rules.plan.properties.contains { property in
             if case .neverStep(let step, _) = property { step.text == act.step.name.value } else { false }
         }
         guard !isProved else {
             return []
         }
-        let ensemble = ensembles.sorted()[0]
         return [
             .advice(
                 Code(432),
@@ -114,10 +114,19 @@ enum EvidenceRules {
     }
 }
 
+extension ExpressionSyntax {
+    /// The first of the steps that it reads for which the answer is yes.
+    func step(where isWanted: (String) -> Bool) -> String? {
+        self.cel?.referencedPaths.first { $0.root == "steps" && $0.path.count > 1 && isWanted($0.path[1]) }?.path[1]
+    }
+}
+
 extension StepSyntax {
     /// What decides whether it does something, and where it leads.
-    fileprivate var conditions: [ExpressionSyntax] {
-        var conditions = [self.when, self.require].compactMap { $0 }
+    var conditions: [ExpressionSyntax] {
+        var conditions: [ExpressionSyntax] = []
+        if let when = self.when { conditions.append(when) }
+        if let require = self.require { conditions.append(require) }
         if case .choose(let choose) = self.verb {
             conditions += choose.branches.compactMap(\.when)
         }

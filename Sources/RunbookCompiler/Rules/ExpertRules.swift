@@ -10,51 +10,52 @@ import RunbookSource
 /// What an expert would object to in a runbook that is otherwise right.
 ///
 /// Only what can be told from the text is told; where it cannot, nothing is said, because a warning that is wrong teaches people to look
-/// away. Each family is a list of rules over the same steps.
+/// away. Each family has rules about one act, rules about whole lists of steps, or both.
 struct ExpertRules {
     let syntax: RunbookSyntax
     let plan: Plan
-    /// The arrows of each list of steps.
-    let graphs: [RegionID: StateGraph]
+    /// The lists of steps that are the runbook's own.
+    private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
     let stepUse: NameUse
-    /// Where there is a warning already.
-    private let warned: Set<Int>
+    private var warned: WarnedPlaces
+
+    /// Where there is a warning already; few rules ask.
+    private final class WarnedPlaces {
+        let offsets: [Int]
+        private(set) lazy var all = Set(self.offsets)
+
+        init(_ offsets: [Int]) {
+            self.offsets = offsets
+        }
+    }
 
     init(
         syntax: RunbookSyntax,
         plan: Plan,
-        graphs: [RegionID: StateGraph],
+        lists: [RegionID: RuleRegion],
         stepUse: NameUse,
         warnings: [Diagnostic]
     ) {
         self.syntax = syntax
         self.plan = plan
-        self.graphs = graphs
+        self.lists = lists
         self.stepUse = stepUse
-        self.warned = Self.places(of: warnings, in: syntax)
+        self.warned = WarnedPlaces([])
+        self.warned = self.after(warnings).warned
     }
 
     /// The same rules, knowing of more warnings.
-    private init(_ rules: ExpertRules, afterwards warnings: [Diagnostic]) {
-        self.syntax = rules.syntax
-        self.plan = rules.plan
-        self.graphs = rules.graphs
-        self.stepUse = rules.stepUse
-        self.warned = rules.warned.union(Self.places(of: warnings, in: rules.syntax))
-    }
-
-    private static func places(of diagnostics: [Diagnostic], in syntax: RunbookSyntax) -> Set<Int> {
-        var places = Set<Int>(minimumCapacity: diagnostics.count)
-        for diagnostic in diagnostics where diagnostic.span.isInFile(of: syntax.name.span) {
-            places.insert(diagnostic.span.start.offset)
-        }
-        return places
+    private func after(_ warnings: [Diagnostic]) -> ExpertRules {
+        let spans = warnings.indices.lazy.map { warnings[$0].span }.filter { $0.isInFile(of: self.syntax.name.span) }
+        var rules = self
+        rules.warned = WarnedPlaces(self.warned.offsets + spans.map(\.start.offset))
+        return rules
     }
 
     /// Whether a warning stands at the step's name already, so that one mistake is one message.
     func hasWarned(of step: StepSyntax) -> Bool {
-        self.warned.contains(step.name.span.start.offset)
+        self.warned.all.contains(step.name.span.start.offset)
     }
 
     /// Whether it may start without a person: by a condition, an alert, a webhook or the clock.
@@ -64,16 +65,28 @@ struct ExpertRules {
 
     func diagnostics() -> [Diagnostic] {
         let regions = self.regions()
-        let margins = MarginRules.check(regions, self)
-        let found =
-            margins + CommandRules.check(regions) + WordRules.check(regions)
-            + OrderRules.check(regions, ExpertRules(self, afterwards: margins)) + DataRules.check(regions, self)
-            + EvidenceRules.check(regions, self) + TimeRules.check(regions, self)
-            + RouteRules.check(regions)
+        var found = MarginRules.check(regions, self)
+        let order = OrderRules(self.after(found))
+        let evidence = EvidenceRules(self)
+        // All families look at an act before any goes to the next: to fetch it from memory takes longer than to judge it.
+        for region in regions {
+            for act in region.acts {
+                found += CommandRules.check(act)
+                found += WordRules.check(act)
+                found += order.check(act)
+                found += evidence.check(act)
+                found += TimeRules.check(act)
+                found += CareRules.check(act, in: region)
+            }
+        }
+        found += CommandRules.check(regions) + WordRules.check(regions) + order.check(regions)
+        found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
+        found += TimeRules.check(regions, self)
         // Who destroys data without a copy need not be told that it is all of it.
-        let rest = ExpertRules(self, afterwards: found)
+        let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CareRules.check(regions, rest)
-        return found + more + TrustRules.check(regions, ExpertRules(rest, afterwards: more))
+        found += more + TrustRules.check(regions, rest.after(more))
+        return found
     }
 
     /// What can be said of commands whatever else is wrong: nothing of steps that have an error themselves.
@@ -86,7 +99,8 @@ struct ExpertRules {
                 return next == places.endIndex || places[next] >= step.span.end.offset
             }
         }
-        return CommandRules.check(regions) + WordRules.check(regions)
+        let ofActs = regions.flatMap(\.acts).flatMap { CommandRules.check($0) + WordRules.check($0) }
+        return ofActs + CommandRules.check(regions) + WordRules.check(regions)
     }
 
     /// The lists of steps, loops included, outermost first.
@@ -108,10 +122,11 @@ struct ExpertRules {
         _ branch: RuleRegion.Branch? = nil
     ) -> [RuleRegion] {
         let states = self.plan[id].states
-        guard states.count == steps.count, let graph = self.graphs[id] else {
+        guard states.count == steps.count, var region = self.lists[id] else {
             return []
         }
-        let region = RuleRegion(steps: steps, states: states, graph: graph, loop: loop, branch: branch, plan: self.plan)
+        region.loop = loop
+        region.branch = branch
         var regions = [region]
         for index in region.groups {
             let step = steps[index]
@@ -155,323 +170,6 @@ struct ExpertRules {
     }
 
     private static let services = ["zookeeper": "zookeeper", "kafka_broker": "kafka"]
-}
-
-/// A list of steps with what the compiler made of them.
-struct RuleRegion {
-    struct Loop {
-        let step: StepSyntax
-        let syntax: ForEachSyntax
-        /// Whether a failure inside leads anywhere.
-        let isHandled: Bool
-    }
-
-    /// The branch that the list is, or is in.
-    struct Branch {
-        let step: StepSyntax
-        let number: Int
-        /// Whether a failure inside leads anywhere.
-        let isHandled: Bool
-    }
-
-    /// A step that runs a command.
-    ///
-    /// A class, and with its commands read once: every rule looks at every act, and a runbook may have ten thousand.
-    final class Act {
-        let index: Int
-        let step: StepSyntax
-        let syntax: RunSyntax
-        let effect: EffectClass
-        let commands: [Command]
-        /// Whether something may stand in the commands that a rule looks for by its text.
-        let isMarked: Bool
-        /// Whether one of the commands is a program that a rule knows by its name.
-        let isFamiliar: Bool
-
-        init(index: Int, step: StepSyntax, syntax: RunSyntax, effect: EffectClass) {
-            self.index = index
-            self.step = step
-            self.syntax = syntax
-            self.effect = effect
-            var commands: [Command] = []
-            for (words, span) in syntax.commands {
-                let command = Command(words: words, span: span)
-                commands.append(command)
-                if command.isFamiliar {
-                    commands += command.inside
-                }
-            }
-            self.commands = commands
-            self.isMarked = self.commands.contains { MarkFilter.rules.mayHold($0.words) }
-            self.isFamiliar = self.commands.contains(where: \.isFamiliar)
-        }
-
-        /// The commands as they would be typed, one in a line.
-        var typed: String {
-            self.commands.map { $0.words.text }.joined(separator: "\n")
-        }
-
-        /// What it does to a service, by `service:` or by a service manager that it calls.
-        func effect(onService name: String) -> EffectClass? {
-            if case .service(let service, _)? = self.syntax.command {
-                return service.value == name ? self.effect : nil
-            }
-            return self.commands.lazy.compactMap(\.known).first { $0.service == name }?.effect
-        }
-
-        /// Whether the text stands in the commands as they would be typed; it must be one of ``MarkFilter/rules``.
-        func holds(_ mark: StaticString) -> Bool {
-            self.isMarked && self.typed.holds(mark)
-        }
-    }
-
-    /// A simple command with what is known of it.
-    struct Command {
-        let words: [ShellWord]
-        let span: SourceSpan
-        /// The name of the program, behind `sudo` and its like; nothing when there is none.
-        let program: String?
-        /// The program and its arguments.
-        let bare: ArraySlice<ShellWord>
-        /// Whether a rule may know the program by its name.
-        let isFamiliar: Bool
-        let known: KnownCommand?
-
-        init(words: [ShellWord], span: SourceSpan) {
-            self.words = words
-            self.span = span
-            self.bare = KnownCommand.withoutPrefix(words)
-            self.program = self.bare.first.map { KnownCommand.program($0.text) }
-            self.isFamiliar = self.program.map(KnownCommand.isFamiliar) ?? false
-            self.known =
-                if self.isFamiliar, let program = self.program {
-                    KnownCommand(program: program, self.bare.dropFirst())
-                } else {
-                    nil
-                }
-        }
-
-        /// How far commands are looked for in commands.
-        private static let depthLimit = 3
-
-        /// The commands that it hands on, such as what `ssh` is to do on another host.
-        var inside: [Command] { self.inside(Self.depthLimit) }
-
-        private func inside(_ depth: Int) -> [Command] {
-            guard self.isFamiliar, depth > 0, let program = self.program else {
-                return []
-            }
-            return KnownCommand.handedOn(by: program, self.bare.dropFirst()).flatMap { words in
-                let command = Command(words: words, span: self.span)
-                return [command] + command.inside(depth - 1)
-            }
-        }
-    }
-
-    /// A step that calls another runbook, with what that one does.
-    struct Call {
-        let index: Int
-        let step: StepSyntax
-        let effects: Set<EffectClass>
-        /// Whether it looks at something anywhere.
-        let looks: Bool
-        /// Whether it takes down members of a quorum that it names itself.
-        let takesDownMembers: Bool
-
-        init(index: Int, step: StepSyntax, _ action: CallAction, in plan: Plan) {
-            self.index = index
-            self.step = step
-            var open = PlanAction.call(action).regions
-            var effects: Set<EffectClass> = []
-            var looks = false
-            var members = Set(action.selections.filter(\.isOfQuorum).map(\.name))
-            var takenDown: Set<String> = []
-            while let region = open.popLast() {
-                for state in plan[region].states {
-                    open += state.regions
-                    switch state.action {
-                    case .probe, .wait: looks = true
-                    case .run(let action):
-                        looks = looks || action.verify != nil
-                        if action.effect.takesDown {
-                            takenDown.formUnion(action.targets?.nodes.cel.freeNames ?? [])
-                        }
-                    case .call(let action):
-                        members.formUnion(action.selections.filter(\.isOfQuorum).map(\.name))
-                    default: break
-                    }
-                    if let effect = state.action.effect {
-                        effects.insert(effect)
-                    }
-                }
-            }
-            self.effects = effects
-            self.looks = looks
-            self.takesDownMembers = !members.isDisjoint(with: takenDown)
-        }
-    }
-
-    let steps: [StepSyntax]
-    let states: [PlanState]
-    let graph: StateGraph
-    let loop: Loop?
-    let branch: Branch?
-
-    // What rules ask for is sorted out once: most of them are about few of the steps, and there may be ten thousand.
-
-    private(set) var acts: [Act] = []
-    /// What the acts do, all in all.
-    private(set) var effects: Set<EffectClass> = []
-    /// The steps that wait, those that ask people, those that tell them and say what happens if they cannot, and those that hold steps.
-    private(set) var waits: [Int] = []
-    private(set) var gates: [Int] = []
-    private(set) var routedMessages: [Int] = []
-    private(set) var groups: [Int] = []
-    private(set) var calls: [Call] = []
-    private(set) var requests: [(step: StepSyntax, syntax: RequestSyntax)] = []
-    /// The steps that run a command to look.
-    private(set) var probing: [StepSyntax] = []
-
-    init(steps: [StepSyntax], states: [PlanState], graph: StateGraph, loop: Loop?, branch: Branch?, plan: Plan) {
-        self.steps = steps
-        self.states = states
-        self.graph = graph
-        self.loop = loop
-        self.branch = branch
-        for index in steps.indices {
-            let step = steps[index]
-            switch step.verb {
-            case .run(let syntax):
-                if let effect = states[index].action.effect {
-                    if self.acts.last?.effect != effect {
-                        self.effects.insert(effect)
-                    }
-                    self.acts.append(Act(index: index, step: step, syntax: syntax, effect: effect))
-                }
-            case .request(let syntax): self.requests.append((step, syntax))
-            case .wait: self.waits.append(index)
-            case .approve: self.gates.append(index)
-            case .notify where !step.routes.isEmpty: self.routedMessages.append(index)
-            case .forEach, .parallel: self.groups.append(index)
-            case .call:
-                if case .call(let action) = states[index].action {
-                    self.calls.append(Call(index: index, step: step, action, in: plan))
-                }
-            default: break
-            }
-            if !step.probedCommands.isEmpty {
-                self.probing.append(step)
-            }
-        }
-    }
-
-    /// Whether the step around it says what happens when it fails.
-    var isHandled: Bool { self.loop?.isHandled ?? false || self.branch?.isHandled ?? false }
-
-    /// Only with those steps that do something by themselves for which the answer is yes.
-    func keeping(_ isKept: (StepSyntax) -> Bool) -> Self {
-        var region = self
-        region.acts.removeAll { !isKept($0.step) }
-        region.requests.removeAll { !isKept($0.step) }
-        region.probing.removeAll { !isKept($0) }
-        return region
-    }
-
-    /// The states that can be come to without having passed one of the given kind: passed is what succeeded and could not be skipped.
-    func reachable(withoutPassing isPassage: (Int) -> Bool) -> StateSet {
-        guard !self.states.isEmpty else {
-            return StateSet(count: 0)
-        }
-        return self.graph(withoutPassing: isPassage).reachable(from: 0)
-    }
-
-    /// The states that come after a success of the given one, without having passed another of a kind.
-    func reachable(after start: Int, withoutPassing isPassage: (Int) -> Bool) -> StateSet {
-        guard case .state(let first) = self.states[start].routes.succeeded else {
-            return StateSet(count: self.states.count)
-        }
-        return self.graph(withoutPassing: isPassage).reachable(from: first)
-    }
-
-    func graph(withoutPassing isPassage: (Int) -> Bool) -> StateGraph {
-        var graph = StateGraph(capacity: self.states.count)
-        for index in self.states.indices {
-            if isPassage(index), self.states[index].when == nil {
-                graph.append(self.states[index], withSuccess: false)
-            } else {
-                graph.appendState(of: self.graph)
-            }
-        }
-        return graph
-    }
-}
-
-extension RunSyntax {
-    /// The simple commands of a `command:` or `script:`, with where each stands.
-    var commands: [(words: [ShellWord], span: SourceSpan)] {
-        switch self.command {
-        case nil, .service: return []
-        case .command(let words): return Self.commands(in: words)
-        case .script(let script):
-            return ShellScanner.commands(in: script.text).map { words in
-                let bare = KnownCommand.withoutPrefix(words)
-                let first = bare.first ?? words[0]
-                let last = bare.last ?? words[words.count - 1]
-                return (words, script.span(of: first.range.lowerBound..<last.range.upperBound))
-            }
-        }
-    }
-
-    /// A list of words is one command, and what `sh -c` gets are several.
-    static func commands(in words: [TemplateSyntax]) -> [(words: [ShellWord], span: SourceSpan)] {
-        guard let first = words.first, let last = words.last else {
-            return []
-        }
-        if words.count > 2, words[1].text.utf8.last == UInt8(ascii: "c"),
-            ["sh", "bash", "dash"].contains(KnownCommand.program(first.text))
-        {
-            return ShellScanner.commands(in: words[2].text).map { ($0, words[2].span) }
-        }
-        return [(words.map { ShellWord(text: $0.text, range: 0..<0) }, first.span.joined(with: last.span))]
-    }
-
-    /// The whole text of what is run.
-    var text: String {
-        switch self.command {
-        case nil, .service: ""
-        case .command(let words): words.map(\.text).joined(separator: " ")
-        case .script(let script): script.text
-        }
-    }
-}
-
-extension [ShellWord] {
-    /// As they would be typed.
-    var text: String {
-        self.map(\.text).joined(separator: " ")
-    }
-}
-
-extension String {
-    /// Whether a text of ASCII stands somewhere inside, byte for byte.
-    ///
-    /// `contains` of the standard library prepares a search table for every question, which costs more than the search does here.
-    func holds(_ mark: StaticString) -> Bool {
-        var text = self
-        return text.withUTF8 { bytes in
-            mark.withUTF8Buffer { wanted in
-                guard let first = wanted.first, bytes.count >= wanted.count else {
-                    return wanted.isEmpty
-                }
-                for start in 0...(bytes.count - wanted.count) where bytes[start] == first {
-                    if (1..<wanted.count).allSatisfy({ bytes[start + $0] == wanted[$0] }) {
-                        return true
-                    }
-                }
-                return false
-            }
-        }
-    }
 }
 
 extension Diagnostic {

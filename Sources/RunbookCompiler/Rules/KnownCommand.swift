@@ -63,13 +63,6 @@ struct KnownCommand: Hashable, Sendable {
         "{", "time", "setsid",
     ]
 
-    /// Whether a command that begins with this word may be one that ``init(program:_:)`` knows.
-    static func mayBegin(with word: String) -> Bool {
-        let program = self.program(word)
-        return self.isFamiliar(program) || self.prefixes.contains(program) || program == "timeout"
-            || word.utf8.contains(UInt8(ascii: "="))
-    }
-
     /// Behind `sudo -u kafka FOO=bar timeout 30`.
     static func withoutPrefix(_ words: [ShellWord]) -> ArraySlice<ShellWord> {
         var rest = words[...]

@@ -10,29 +10,35 @@ import RunbookSource
 private typealias Code = Diagnostic.Code
 
 /// One at a time, and nobody next before the last one is back.
-enum OrderRules {
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
-        let members = rules.selections(ofRole: "zookeeper").union(rules.selections(ofRole: "kafka_broker"))
-            .union(rules.selections(ofRole: "kraft_controller"))
-        var found: [Diagnostic] = []
-        for region in regions {
-            // Whoever stops all of them need not be told that it is several at once.
-            let acts = region.acts.filter {
-                $0.effect.takesDown && !($0.effect == .stops && rules.hasWarned(of: $0.step))
-            }
-            for act in acts {
-                found += self.severalAtOnce(act, members)
-                found += self.goesOn(act)
-                found += self.withoutLooking(act, members)
-            }
-            found += Deed.first(of: acts, region.calls).map { self.loop(region, $0) } ?? []
+struct OrderRules {
+    private let rules: ExpertRules
+    /// The selections whose nodes make a cluster together.
+    private let members: Set<String>
+
+    init(_ rules: ExpertRules) {
+        self.rules = rules
+        self.members = Set(["zookeeper", "kafka_broker", "kraft_controller"].flatMap(rules.selections(ofRole:)))
+    }
+
+    func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+        self.isJudged(act) ? self.withoutLooking(act) + self.severalAtOnce(act) + self.goesOn(act) : []
+    }
+
+    func check(_ regions: [RuleRegion]) -> [Diagnostic] {
+        regions.filter { $0.loop != nil }.flatMap { region in
+            Deed.first(of: region.acts.filter(self.isJudged), region.calls).map { self.loop(region, $0) } ?? []
         }
-        return found
+    }
+
+    /// Whoever stops all of them need not be told that it is several at once.
+    private func isJudged(_ act: RuleRegion.Act) -> Bool {
+        act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step))
     }
 
     /// Several members of a cluster taken down together; under a `require` they are taken one at a time, whatever the size says.
-    private static func severalAtOnce(_ act: RuleRegion.Act, _ members: Set<String>) -> [Diagnostic] {
-        guard let size = act.syntax.batch?.size, size.value.isMoreThanOne, act.step.require == nil, act.isOver(members)
+    private func severalAtOnce(_ act: RuleRegion.Act) -> [Diagnostic] {
+        guard let size = act.syntax.batch?.size, size.value.isMoreThanOne, act.step.require == nil,
+            act.isOver(self.members)
         else {
             return []
         }
@@ -47,7 +53,7 @@ enum OrderRules {
     }
 
     /// Failures that are tolerated around a stop.
-    private static func goesOn(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private func goesOn(_ act: RuleRegion.Act) -> [Diagnostic] {
         guard let failures = act.syntax.batch?.maxFailures, failures.value.isMoreThanNone else {
             return []
         }
@@ -62,9 +68,9 @@ enum OrderRules {
     }
 
     /// A restart of a whole selection that never looks whether the last one is back.
-    private static func withoutLooking(_ act: RuleRegion.Act, _ members: Set<String>) -> [Diagnostic] {
+    private func withoutLooking(_ act: RuleRegion.Act) -> [Diagnostic] {
         guard act.effect == .restarts, act.step.verify == nil, let name = act.syntax.targets?.nodes?.cel?.text,
-            members.contains(name),
+            self.members.contains(name),
             // A condition on the same nodes sees before each whether the last one is back.
             !(act.step.require?.cel?.freeNames.contains(name) ?? false)
         else {
@@ -99,7 +105,7 @@ enum OrderRules {
         }
     }
 
-    private static func loop(_ region: RuleRegion, _ act: Deed) -> [Diagnostic] {
+    private func loop(_ region: RuleRegion, _ act: Deed) -> [Diagnostic] {
         guard let loop = region.loop else {
             return []
         }

@@ -13,7 +13,7 @@ enum RouteRules {
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.flatMap { region in
             let sad = self.reachedByFailureAlone(region)
-            return region.steps.indices.flatMap { index in
+            return region.junctions.flatMap { index in
                 self.actOnAGuess(region, index) + self.oneEndForBoth(region, index)
                     + (sad.contains(index) ? self.wrongEnd(region, index) : [])
             }
@@ -95,7 +95,8 @@ enum RouteRules {
 
     /// The messages to which no arrow leads but those of outcomes that are no success.
     private static func reachedByFailureAlone(_ region: RuleRegion) -> Set<Int> {
-        guard region.steps.contains(where: { if case .notify = $0.verb { true } else { false } }) else {
+        guard region.junctions.contains(where: { if case .notify = region.steps[$0].verb { true } else { false } })
+        else {
             return []
         }
         var sad: Set<Int> = []

@@ -17,22 +17,18 @@ enum TimeRules {
     /// Restarts of one node that a person would still let pass.
     private static let mostRestarts = 3
 
+    static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+        act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : []
+    }
+
     static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
         let acts = rules.acts(regions)
         var found: [Diagnostic] = []
         for region in regions {
-            for act in region.acts {
-                if act.effect == .stops || act.effect == .restarts {
-                    found += self.hastyStop(act)
-                }
-                if act.step.retry != nil {
-                    found += self.stubbornRestart(act)
-                }
-            }
-            for step in region.steps where step.deadline != nil || rules.syntax.deadline != nil {
+            for step in rules.syntax.deadline == nil ? region.hurried : region.steps {
                 found += self.beyondDeadline(step, rules)
             }
-            found += region.waits.flatMap { self.tooManyLooks(region.steps[$0], region.states[$0]) }
+            found += region.waits.flatMap { self.tooManyLooks(region, $0) }
             found += acts ? self.waitsIntoNothing(region, rules) : []
         }
         return found + (acts ? self.triggers(rules) : []) + self.lockless(regions, rules)
@@ -90,8 +86,10 @@ enum TimeRules {
     }
 
     /// A wait whose condition would have to hold for longer than it may wait.
-    private static func tooManyLooks(_ step: StepSyntax, _ state: PlanState) -> [Diagnostic] {
-        guard case .wait(let syntax) = step.verb, case .wait(let action) = state.action, let looks = syntax.consecutive,
+    private static func tooManyLooks(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
+        let step = region.steps[index]
+        guard case .wait(let syntax) = step.verb, let looks = syntax.consecutive,
+            case .wait(let action) = region.states[index].action,
             let timeout = step.timeout
         else {
             return []

@@ -7,19 +7,12 @@ import RunbookSource
 
 /// Lists of words that were written as if a shell read them.
 enum WordRules {
+    static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+        if case .command(let words)? = act.syntax.command { self.writtenForShell(words) } else { [] }
+    }
+
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
-        var found: [Diagnostic] = []
-        for region in regions {
-            for act in region.acts {
-                if case .command(let words)? = act.syntax.command {
-                    found += self.writtenForShell(words)
-                }
-            }
-            for words in region.probing.flatMap(\.probedCommands) {
-                found += self.writtenForShell(words)
-            }
-        }
-        return found
+        regions.flatMap(\.probing).flatMap(\.probedCommands).flatMap(self.writtenForShell)
     }
 
     /// A list of words is handed to the program as it is: nothing splits a word at its blanks, and nothing makes a pipe of a '|'.

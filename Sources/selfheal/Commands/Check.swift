@@ -72,7 +72,7 @@ struct Check: ParsableCommand {
 
     /// Prints what was found, and says whether there is nothing to answer for.
     static func report(_ loaded: [RunbookFile], _ format: Format, strict: Bool) -> Bool {
-        let all = loaded.flatMap(\.diagnostics)
+        var all: [Diagnostic] { loaded.flatMap(\.diagnostics) }
         switch format {
         case .text: self.printText(loaded)
         case .json: Terminal.output(JSON.array(all.map(\.json)).prettyText)
@@ -89,7 +89,7 @@ struct Check: ParsableCommand {
                 Terminal.output(DiagnosticRenderer.githubAnnotation(diagnostic))
             }
         }
-        return !(all.hasErrors || strict && !all.isEmpty)
+        return loaded.allSatisfy { strict ? $0.diagnostics.isEmpty : !$0.diagnostics.hasErrors }
     }
 
     private static func printText(_ loaded: [RunbookFile]) {
@@ -100,7 +100,8 @@ struct Check: ParsableCommand {
         )
         for runbook in loaded {
             if !runbook.diagnostics.isEmpty {
-                Terminal.output(renderer.render(runbook.diagnostics))
+                renderer.render(runbook.diagnostics) { Terminal.write($0, to: STDOUT_FILENO) }
+                Terminal.output("")
             }
             let errors = runbook.diagnostics.count { $0.severity == .error }
             let warnings = runbook.diagnostics.count - errors
