@@ -89,8 +89,8 @@ struct LookSchedule: Hashable, Sendable {
     /// The lane whose turn comes first.
     private var nextLane: Int? {
         var found: (index: Int, at: Instant)?
-        for (index, lane) in self.lanes.enumerated() {
-            if let at = lane.wakeAt, found.map({ at < $0.at }) ?? true {
+        for index in self.lanes.indices {
+            if let at = self.lanes[index].wakeAt, found.map({ at < $0.at }) ?? true {
                 found = (index, at)
             }
         }
@@ -120,29 +120,27 @@ struct LookSchedule: Hashable, Sendable {
         return entry.place
     }
 
-    /// The looks whose turn has come.
+    /// Asks for the looks whose turn has come.
     ///
     /// Whoever is late by a whole interval does not catch up: the looks are spread anew.
-    mutating func due(at moment: Instant) -> [Look] {
+    mutating func addDueLooks(to effects: inout [WatchEffect], at moment: Instant) {
         guard self.underWay < self.width else {
-            return []
+            return
         }
         for index in self.lanes.indices {
             if let late = self.lanes[index].wakeAt, late + self.lanes[index].every <= moment {
                 self.lanes[index].begin(at: moment, over: self.lanes[index].every)
             }
         }
-        var due: [Look] = []
         while self.underWay < self.width, let index = self.nextLane,
             let number = self.lanes[index].next(at: moment)
         {
             if !self.isUnderWay[number] {
                 self.isUnderWay[number] = true
                 self.underWay += 1
-                due.append(self.looks[number])
+                effects.append(.look(self.looks[number].node, by: self.looks[number].monitor))
             }
         }
-        return due
     }
 }
 

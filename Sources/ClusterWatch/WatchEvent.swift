@@ -54,10 +54,10 @@ package enum WatchEffect: Hashable, Sendable {
     case accept([Wish])
     /// Write down what became of these alerts; no run comes of them.
     case answer([Int64], String)
-    case tell(WatchNotice)
-    case note(WatchNote)
+    indirect case tell(WatchNotice)
+    indirect case note(WatchNote)
     /// A runbook's decision is another than before.
-    case decided(Decision)
+    indirect case decided(Decision)
 }
 
 /// Something that asks for a runbook, and is not on disk yet.

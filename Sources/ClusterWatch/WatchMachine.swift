@@ -34,7 +34,11 @@ package struct WatchMachine: Hashable, Sendable {
     private var rounds: RoundCount
     private var heartbeatAt: Instant?
     private var zones: [String: ZoneRules]
-    var decisions: [String: Decision] = [:]
+    var decisions: [String: Decision] = [:] {
+        didSet { self.decided = self.runbooks.map { self.decisions[$0.name]?.kind } }
+    }
+    /// Their kinds, by the places of the runbooks: each look asks.
+    private var decided: [Decision.Kind?]
     package var history = DecisionHistory()
     /// When people were last told of a runbook that it waits, or that nobody can tell whether it must start.
     var tellings = Tellings()
@@ -99,6 +103,7 @@ package struct WatchMachine: Hashable, Sendable {
         self.book = MonitorBook(inventory, settings)
         self.health = HealthModel(downAfter: settings.downAfter, upAfter: settings.upAfter)
         self.runbooks = Self.inOrder(runbooks)
+        self.decided = runbooks.map { _ in nil }
         self.timetable = Timetable(self.runbooks, zones: zones)
         self.watchedUntil = watchedUntil
         self.zones = zones
@@ -263,9 +268,7 @@ package struct WatchMachine: Hashable, Sendable {
         }
         self.judge()
         self.tellWhatCannotBeTold()
-        for look in self.schedule.due(at: self.now) {
-            self.effects.append(.look(look.node, by: look.monitor))
-        }
+        self.schedule.addDueLooks(to: &self.effects, at: self.now)
         self.setAlarm()
         defer { self.effects = [] }
         return self.effects
@@ -345,8 +348,6 @@ package struct WatchMachine: Hashable, Sendable {
     }
 
     private mutating func looked(_ reports: [ProbeReport], by monitor: String) {
-        var seen: [Sighting] = []
-        seen.reserveCapacity(reports.count)
         for report in reports {
             // A node that was taken out meanwhile is none of ours any more.
             guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
@@ -363,16 +364,17 @@ package struct WatchMachine: Hashable, Sendable {
             if let news {
                 self.isNews(news, of: node, facts)
             }
+            var seen = Sighting(node: node, facts: facts, health: health?.fact)
             if self.flaps.flapping.contains(node), let text = self.flaps.text(node, self.settings) {
-                seen.append(Sighting(node: node, facts: ["problem": .string(text)], health: nil))
-            } else {
-                seen.append(Sighting(node: node, facts: facts, health: health?.fact))
+                seen = Sighting(node: node, facts: ["problem": .string(text)], health: nil)
+            }
+            for index in self.runbooks.indices {
+                self.runbooks[index].observe(seen, at: self.now)
             }
         }
         self.sayWhetherWeSee()
-        let now = self.now
-        for index in self.runbooks.indices {
-            self.runbooks[index].observe(seen, at: now)
+        for index in self.runbooks.indices where self.runbooks[index].isBehind {
+            self.runbooks[index].clockReached(at: self.now)
         }
         self.tellWhatIsOver()
     }
@@ -418,6 +420,9 @@ package struct WatchMachine: Hashable, Sendable {
     // MARK: Deciding
 
     private mutating func judge() {
+        guard !self.runbooks.indices.allSatisfy({ self.isIdleAsBefore($0) }) else {
+            return
+        }
         let order = self.startOrder
         for place in self.runbooks.indices {
             let index = order?[place] ?? place
@@ -443,7 +448,7 @@ package struct WatchMachine: Hashable, Sendable {
     private func isIdleAsBefore(_ index: Int) -> Bool {
         self.alerts.isEmpty && self.holdUntil.isEmpty && self.alertHoldUntil.isEmpty
             && self.runbooks[index].fired.isEmpty
-            && self.decisions[self.runbooks[index].plan.runbook]?.kind == self.runbooks[index].idleKind
+            && self.decided[index] == self.runbooks[index].idleKind
     }
 
     /// A word that a person may still want to read is not written over with 'nothing asks for it'.

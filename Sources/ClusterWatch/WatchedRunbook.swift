@@ -16,7 +16,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// When its conditions were last worked out; before that, nothing is known to be over.
     private var judgedAt: Instant?
     /// Whether something was seen since then.
-    private var isBehind = false
+    private(set) var isBehind = false
     /// How long its conditions are then left alone; see ``pause(forNodes:)``.
     private let pause: Milliseconds
     /// When its conditions came to hold, where that is counted.
@@ -200,19 +200,15 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// Takes in what was seen; of other nodes than its own it need not know.
-    mutating func observe(_ sightings: [Sighting], at moment: Instant) {
-        var isOwn = false
-        for seen in sightings where self.scope.contains(seen.node) {
-            isOwn = true
-            for index in self.watches.indices {
-                self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
-            }
-            self.callOffs.see(seen, at: moment)
+    mutating func observe(_ seen: Sighting, at moment: Instant) {
+        guard self.scope.contains(seen.node) else {
+            return
         }
-        if isOwn {
-            self.isBehind = true
-            self.clockReached(at: moment)
+        for index in self.watches.indices {
+            self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
         }
+        self.callOffs.see(seen, at: moment)
+        self.isBehind = true
     }
 
     mutating func clockReached(at moment: Instant) {
@@ -224,6 +220,9 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.callOffs.clockReached(at: moment)
         for index in self.watches.indices {
             let finding = self.watches[index].clockReached(at: moment)
+            if case .quiet = finding, case .quiet = self.findings[index] {
+                continue
+            }
             self.findings[index] = finding
             if case .unknown = finding {
                 let patience = max(self.watches[index].trigger.holdsFor, self.leastSilence)

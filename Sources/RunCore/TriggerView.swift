@@ -140,10 +140,10 @@ struct TriggerView: Hashable, Sendable {
         self.staleAt = self.sights.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
 
+    /// What the condition said, as long as it cannot say anything else.
+    var settled: Verdict? { self.isNeverSettled ? nil : self.verdict }
+
     mutating func verdict(on trigger: PlanTrigger, in context: RunContext) -> Verdict {
-        if let verdict = self.verdict, !self.isNeverSettled {
-            return verdict
-        }
         var lists: NamedValues = [:]
         for (name, places) in self.selections {
             lists.set(name, to: .list(places.map { self.sights[$0].value }))

@@ -112,7 +112,7 @@ package struct TriggerWatch: Hashable, Sendable {
     }
 
     private mutating func judge() -> Finding {
-        switch self.view.verdict(on: self.trigger, in: self.context) {
+        switch self.view.settled ?? self.view.verdict(on: self.trigger, in: self.context) {
         case .fails:
             self.span = nil
             self.inheritance = nil

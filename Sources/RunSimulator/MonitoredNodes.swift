@@ -29,7 +29,8 @@ struct MonitoredNodes: Sendable {
         self.places[node]
     }
 
-    mutating func sight(of place: Int, in world: SimulatedWorld) -> Sight {
+    /// The world is not changed; it is large, and would be copied for whoever only reads it.
+    mutating func sight(of place: Int, in world: inout SimulatedWorld) -> Sight {
         if self.revision != world.revision {
             self.revision = world.revision
             self.sights = Array(repeating: nil, count: self.names.count)

@@ -26,7 +26,7 @@ extension Rehearsal {
     mutating func finishMonitoring(_ place: Int, isSilent: Bool) {
         var facts = PretendProcess.silence
         if !isSilent {
-            let sight = self.monitored.sight(of: place, in: self.world)
+            let sight = self.monitored.sight(of: place, in: &self.world)
             guard !sight.isSilent else {
                 self.queue.add(.monitored(place, silent: true), at: self.now + self.scenario.monitors.timeout)
                 return

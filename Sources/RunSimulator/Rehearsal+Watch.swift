@@ -79,24 +79,27 @@ extension Rehearsal {
     }
 
     mutating func wakeWatch(_ alarm: Instant) {
-        guard self.watch?.alarm == alarm else {
+        guard let watch = self.watch, watch.alarm == alarm else {
             return
         }
-        let hasBegun = self.watch?.hasBegun ?? false
-        self.watch?.alarm = nil
-        self.watch?.hasBegun = true
-        self.tellWatch(hasBegun ? .clockReached(at: self.now) : .began(at: self.now))
+        let event: WatchEvent = watch.hasBegun ? .clockReached(at: self.now) : .began(at: self.now)
+        watch.alarm = nil
+        watch.hasBegun = true
+        self.tellWatch(event)
     }
 
     private mutating func tellWatch(_ event: WatchEvent) {
-        for effect in self.watch?.machine.handle(event) ?? [] {
+        guard let watch = self.watch else {
+            return
+        }
+        for effect in watch.machine.handle(event) {
             self.perform(effect)
         }
-        guard let wake = self.watch?.machine.wakeAt, self.watch?.alarm.map({ wake < $0 }) ?? true else {
+        guard let wake = watch.machine.wakeAt, watch.alarm.map({ wake < $0 }) ?? true else {
             return
         }
         let alarm = max(wake, self.now)
-        self.watch?.alarm = alarm
+        watch.alarm = alarm
         self.queue.add(.watchWakes(alarm), at: alarm)
     }
 
@@ -225,6 +228,7 @@ extension Rehearsal {
     /// What was on its way to the run reaches nobody: the next one numbers its questions anew.
     private mutating func forgetRun() {
         self.machine = nil
+        self.runWakesAt = nil
         self.watch?.isAsking = false
         self.looks = [:]
         self.acts = [:]

@@ -57,7 +57,7 @@ package struct Rehearsal {
     var now = Instant(milliseconds: 0)
     var machine: RunMachine?
     /// When the run's own clock is due; asked once after each event, since the machine goes through all of its steps for it.
-    private var runWakesAt: Instant?
+    var runWakesAt: Instant?
     var runs: [RehearsalResult.Run] = []
     var watches: [TriggerWatch] = []
     /// What each of them said last.
@@ -204,8 +204,8 @@ package struct Rehearsal {
     private mutating func nextMoment() -> Instant? {
         var soonest = Soonest()
         soonest.add(self.queue.nextMoment)
-        soonest.add(self.world.nextMoment)
-        soonest.add(self.machine == nil ? nil : self.runWakesAt)
+        soonest.add(self.world.queue.nextMoment)
+        soonest.add(self.runWakesAt)
         for index in self.watches.indices {
             soonest.add(self.watches[index].wakeAt)
         }
@@ -214,7 +214,7 @@ package struct Rehearsal {
 
     /// Lets one thing happen: what the world does by itself first, then what was sent or asked, then the clock.
     private mutating func step() {
-        if let moment = self.world.nextMoment, moment <= self.now {
+        if let moment = self.world.queue.nextMoment, moment <= self.now {
             self.world.advance(to: self.now)
             self.quiet.isDisturbed()
             self.recordWorld()

@@ -42,7 +42,7 @@ package struct SimulatedWorld: Sendable {
     private(set) var revision = 0
     var mishaps: [Scenario.Mishap]
     let answers: [Scenario.Answer]
-    private var queue = EventQueue<Change>()
+    private(set) var queue = EventQueue<Change>()
     private var notes: [Note] = []
 
     /// The nodes that are `cutOff` have long been so: the others lead and replicate without them.

@@ -5,45 +5,47 @@
 ///
 /// In a live run the count starts at 1970 UTC and comes from the executor; in a rehearsal it starts at the beginning of the
 /// rehearsal. The core never asks for it: moments arrive inside events.
-package struct Instant: Hashable, Comparable, Sendable {
-    package let milliseconds: Int64
+///
+/// It is public, like ``Milliseconds`` and ``Soonest``, so that other modules compare two numbers without a call.
+public struct Instant: Hashable, Comparable, Sendable {
+    public let milliseconds: Int64
 
-    package init(milliseconds: Int64) {
+    public init(milliseconds: Int64) {
         self.milliseconds = milliseconds
     }
 
-    package static func < (left: Instant, right: Instant) -> Bool {
+    public static func < (left: Instant, right: Instant) -> Bool {
         left.milliseconds < right.milliseconds
     }
 
     /// The moment `span` later; saturates instead of overflowing, so that "for ever" stays for ever.
-    package static func + (moment: Instant, span: Milliseconds) -> Instant {
+    public static func + (moment: Instant, span: Milliseconds) -> Instant {
         let (sum, overflow) = moment.milliseconds.addingReportingOverflow(span.count)
         return Instant(milliseconds: overflow ? .max : sum)
     }
 
     /// How long after `earlier` this is; never negative, because clocks step back and ages do not.
-    package func elapsed(since earlier: Instant) -> Milliseconds {
+    public func elapsed(since earlier: Instant) -> Milliseconds {
         Milliseconds(Swift.max(0, self.milliseconds &- earlier.milliseconds))
     }
 }
 
 extension Instant: Codable {
-    package init(from decoder: any Decoder) throws {
+    public init(from decoder: any Decoder) throws {
         self.milliseconds = try decoder.singleValueContainer().decode(Int64.self)
     }
 
-    package func encode(to encoder: any Encoder) throws {
+    public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(self.milliseconds)
     }
 }
 
 /// A length of time in whole milliseconds, the finest grain a runbook can ask for.
-package struct Milliseconds: Hashable, Comparable, Sendable {
-    package let count: Int64
+public struct Milliseconds: Hashable, Comparable, Sendable {
+    public let count: Int64
 
-    package init(_ count: Int64) {
+    public init(_ count: Int64) {
         self.count = count
     }
 
@@ -57,12 +59,12 @@ package struct Milliseconds: Hashable, Comparable, Sendable {
         Milliseconds(count * 60_000)
     }
 
-    package static func < (left: Milliseconds, right: Milliseconds) -> Bool {
+    public static func < (left: Milliseconds, right: Milliseconds) -> Bool {
         left.count < right.count
     }
 
     /// The sum, saturating at the largest length there is.
-    package static func + (left: Milliseconds, right: Milliseconds) -> Milliseconds {
+    public static func + (left: Milliseconds, right: Milliseconds) -> Milliseconds {
         let (sum, overflow) = left.count.addingReportingOverflow(right.count)
         return Milliseconds(overflow ? .max : sum)
     }
@@ -84,11 +86,11 @@ package struct Milliseconds: Hashable, Comparable, Sendable {
 }
 
 extension Milliseconds: Codable {
-    package init(from decoder: any Decoder) throws {
+    public init(from decoder: any Decoder) throws {
         self.count = try decoder.singleValueContainer().decode(Int64.self)
     }
 
-    package func encode(to encoder: any Encoder) throws {
+    public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         try container.encode(self.count)
     }
@@ -100,7 +102,7 @@ extension Milliseconds: CustomStringConvertible {
     ]
 
     /// The length as a runbook would write it: `1m30s`, `250ms`, `0s`.
-    package var description: String {
+    public var description: String {
         guard self.count != 0 else {
             return "0s"
         }

@@ -2,12 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// The first of some moments, of which each may be none.
-package struct Soonest: Hashable, Sendable {
-    package private(set) var moment: Instant?
+public struct Soonest: Hashable, Sendable {
+    public var moment: Instant?
 
-    package init() {}
+    public init() {}
 
-    package mutating func add(_ other: Instant?) {
+    public mutating func add(_ other: Instant?) {
         if let other, self.moment.map({ other < $0 }) ?? true {
             self.moment = other
         }
