@@ -16,22 +16,23 @@ extension CELChecker {
         let arguments = call.arguments.map { self.type(of: $0) }
         let all = (receiver.map { [$0] } ?? []) + arguments
         let known = self.overloads(named: call.name)
-        let overloads = known.filter { $0.isMethod == (receiver != nil) }
-        guard !overloads.isEmpty else {
-            return self.reportUnknown(call, receiver, known)
-        }
-        let fitting = overloads.filter { $0.takes(count: all.count) }
-        guard !fitting.isEmpty else {
-            return self.reportCount(call, overloads)
-        }
         var result: CELType?
-        for overload in fitting {
+        for overload in known where overload.isMethod == (receiver != nil) && overload.takes(count: all.count) {
             guard let type = overload.result(for: all) else {
                 continue
             }
             result = result.map { $0 == type ? type : all.contains(where: \.isSpoiled) ? .error : .dyn } ?? type
         }
-        return result ?? self.reportTypes(call, receiver, arguments, fitting)
+        if let result {
+            return result
+        }
+        let overloads = known.filter { $0.isMethod == (receiver != nil) }
+        guard !overloads.isEmpty else {
+            return self.reportUnknown(call, receiver, known)
+        }
+        let fitting = overloads.filter { $0.takes(count: all.count) }
+        return fitting.isEmpty
+            ? self.reportCount(call, overloads) : self.reportTypes(call, receiver, arguments, fitting)
     }
 
     /// `math` in `math.greates(1)` is no variable; saying so would hide the real mistake.

@@ -67,7 +67,7 @@ extension MappingReader {
     }
 
     func expression(_ node: YAMLNode, _ key: String) -> ExpressionSyntax? {
-        guard let scalar = node.scalar, !node.isNull else {
+        guard let scalar = node.scalar, !scalar.isNull else {
             let help = "in YAML, quote an expression that begins with a bracket, a brace or '!'"
             self.sink.report(.wrongShape("'\(key)'", needed: "an expression", found: node, help: help))
             return nil
@@ -83,7 +83,8 @@ extension MappingReader {
 
     /// Says what is wrong with an expression, and the same of a text with expressions in it.
     private func report(_ problems: [CELProblem], in scalar: YAMLScalar) {
-        guard let end = problems.lazy.compactMap({ Self.lineBreak(ending: $0, in: scalar) }).first else {
+        guard !problems.isEmpty, let end = problems.lazy.compactMap({ Self.lineBreak(ending: $0, in: scalar) }).first
+        else {
             for problem in problems {
                 self.sink.report(.badExpression(problem, at: scalar.span(ofUTF8Range: problem.range)))
             }
@@ -132,7 +133,7 @@ extension MappingReader {
     }
 
     func template(_ node: YAMLNode, _ key: String) -> TemplateSyntax? {
-        guard let scalar = node.scalar, !node.isNull else {
+        guard let scalar = node.scalar, !scalar.isNull else {
             self.sink.report(.wrongShape("'\(key)'", needed: "text", found: node, help: nil))
             return nil
         }

@@ -381,7 +381,7 @@ extension RunbookParser {
         guard let node = reader.take(key) else {
             return (nil, nil)
         }
-        guard let scalar = node.scalar, !node.isNull else {
+        guard let scalar = node.scalar, !scalar.isNull else {
             return (reader.interval(key), nil)
         }
         // Nearly all are durations, and right: what looks like one is looked at by characters only when it is not.

@@ -32,8 +32,8 @@ package struct Diagnostic: Hashable, Sendable {
         }
 
         package var description: String {
-            let digits = String(self.number)
-            return ["RB000", "RB00", "RB0", "RB"][min(digits.utf8.count, 4) - 1] + digits
+            (self.number < 10 ? "RB000" : self.number < 100 ? "RB00" : self.number < 1_000 ? "RB0" : "RB")
+                + String(self.number)
         }
     }
 

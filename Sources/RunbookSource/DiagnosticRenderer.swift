@@ -50,7 +50,7 @@ package struct DiagnosticRenderer: Sendable {
         var text = TextBuffer()
         for index in diagnostics.indices {
             self.write(diagnostics[index], to: &text)
-            text.write("\n")
+            text.write(signs: "\n")
             if text.isFull {
                 take(text.string)
                 text.removeAll()
@@ -66,30 +66,30 @@ package struct DiagnosticRenderer: Sendable {
         self.writePlace(diagnostic.span, to: &text)
         self.begin(tint, in: &text)
         text.write(severity)
-        text.write("[")
+        text.write(signs: "[")
         text.write(code)
-        text.write("]")
+        text.write(signs: "]")
         self.end(in: &text)
-        text.write(": ")
+        text.write(signs: ": ")
         let cells = self.cells(of: diagnostic.span) + severity.utf8.count + code.utf8.count + 4
         self.write(self.broken(visible(diagnostic.message), behind: cells), .bold, to: &text)
         self.writeExcerpt(diagnostic.span, tint: tint, to: &text)
         for note in diagnostic.notes {
-            text.write("\n")
+            text.write(signs: "\n")
             if let span = note.span {
                 self.writePlace(span, to: &text)
             }
             self.write("note", .cyan, to: &text)
-            text.write(": ")
+            text.write(signs: ": ")
             text.write(self.broken(visible(note.message), behind: (note.span.map { self.cells(of: $0) } ?? 0) + 6))
             if let span = note.span {
                 self.writeExcerpt(span, tint: .cyan, to: &text)
             }
         }
         if let help = diagnostic.help {
-            text.write("\n")
+            text.write(signs: "\n")
             self.write("help", .green, to: &text)
-            text.write(": ")
+            text.write(signs: ": ")
             text.write(self.broken(visible(help), behind: 6))
         }
     }
@@ -129,32 +129,32 @@ package struct DiagnosticRenderer: Sendable {
         text.write(visible(path))
         if !span.isWholeFile {
             if !path.isEmpty {
-                text.write(":")
+                text.write(signs: ":")
             }
             text.write(number: span.start.line)
-            text.write(":")
+            text.write(signs: ":")
             text.write(number: span.start.column)
         }
         self.end(in: &text)
-        text.write(": ")
+        text.write(signs: ": ")
     }
 
     private func writeExcerpt(_ span: SourceSpan, tint: Ink, to text: inout TextBuffer) {
         guard !span.isWholeFile, let file = self.files[span.pathNumber] else { return }
         let excerpt = SourceExcerpt(of: span, in: file)
-        text.write("\n")
+        text.write(signs: "\n")
         self.begin(.blue, in: &text)
         let width = text.write(number: span.start.line)
-        text.write(" |")
+        text.write(signs: " |")
         self.end(in: &text)
         if !excerpt.text.isEmpty {
-            text.write(" ")
+            text.write(signs: " ")
             text.write(excerpt.text)
         }
-        text.write("\n")
+        text.write(signs: "\n")
         self.begin(.blue, in: &text)
         text.write(" ", times: width)
-        text.write(" |")
+        text.write(signs: " |")
         self.end(in: &text)
         text.write(" ", times: excerpt.caretColumn + 1)
         self.begin(tint, in: &text)

@@ -21,6 +21,12 @@ struct TextBuffer {
         text.withUTF8 { self.bytes.append(contentsOf: $0) }
     }
 
+    /// A few signs of ASCII.
+    @inline(__always)
+    mutating func write(signs: StaticString) {
+        signs.withUTF8Buffer { for byte in $0 { self.bytes.append(byte) } }
+    }
+
     mutating func write(_ character: Unicode.Scalar, times count: Int) {
         self.bytes.append(contentsOf: repeatElement(UInt8(ascii: character), count: count))
     }
@@ -29,7 +35,10 @@ struct TextBuffer {
     @discardableResult
     mutating func write(number: Int) -> Int {
         let start = self.bytes.count
-        self.write(String(number))
+        if number >= 10 {
+            self.write(number: number / 10)
+        }
+        self.bytes.append(UInt8(ascii: "0") + UInt8(number.magnitude % 10))
         return self.bytes.count - start
     }
 }

@@ -89,7 +89,10 @@ package struct YAMLPair: Hashable, Sendable {
 
 extension YAMLNode {
     package var scalar: YAMLScalar? {
-        if case .scalar(let scalar) = self.kind { scalar } else { nil }
+        switch self.storage {
+        case .scalar(let scalar), .moved(.scalar(let scalar), _, _): scalar
+        default: nil
+        }
     }
 
     package var sequence: [YAMLNode]? {

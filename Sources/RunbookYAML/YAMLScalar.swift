@@ -93,7 +93,7 @@ extension YAMLScalar {
     }
 
     /// Whether the text is one of those that mean nothing.
-    var isNull: Bool {
+    package var isNull: Bool {
         guard self.style == .plain else { return false }
         switch self.text.utf8.count {
         case 0: return true
