@@ -133,11 +133,14 @@ final class ControlConnection: @unchecked Sendable {
 // MARK: - Requests
 
 extension ControlConnection {
+    /// Reads all that is there: of a hang-up Dispatch may tell only once, also where a request lies before it.
     private func receive() {
-        switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
-        case .wouldBlock: break
-        case .ended: self.close()
-        case .moved(let count): self.take(self.piece[..<count])
+        for _ in 0..<self.limits.requestBytes / UnixSocket.pieceBytes + 3 {
+            switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
+            case .wouldBlock: return
+            case .ended: return self.close()
+            case .moved(let count): self.take(self.piece[..<count])
+            }
         }
     }
 

@@ -81,6 +81,20 @@ import Testing
         await server.stop()
     }
 
+    @Test(.timeLimit(.minutes(1))) func `a hang-up that comes together with the request ends its stream`() async throws
+    {
+        for _ in 0..<200 {
+            let place = try TemporarySocket()
+            let (events, continuation) = AsyncStream.makeStream(of: [UInt8].self)
+            let (ended, end) = AsyncStream.makeStream(of: Void.self)
+            continuation.onTermination = { _ in end.finish() }
+            let server = try place.start { _, _ in .stream(events) }
+            try RawClient(place.path).send([0, 0, 0, 1, 0x31])
+            for await _ in ended {}
+            await server.stop()
+        }
+    }
+
     @Test func `one answer is asked for and a stream comes`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, _ in
