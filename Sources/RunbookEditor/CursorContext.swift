@@ -41,9 +41,10 @@ package struct CursorContext: Hashable, Sendable {
         self.typed = reader.typed
         self.isComment = reader.isComment
         self.lacksDash = reader.lacksDash
+        let inFlow = reader.flow?.steps ?? []
         reader.readBehind((cursor.line + 1...max(cursor.line + 1, file.lineCount)).lazy.map { file.line($0) })
         self.siblings = reader.siblings
-        self.steps = reader.levels.compactMap { $0.keys["id"] }
+        self.steps = reader.levels.compactMap { $0.keys["id"] } + inFlow
     }
 }
 
@@ -68,7 +69,7 @@ private struct ContextReader {
     private var block: Int?
     private var blockText = ""
     /// A flow collection that goes on: its brackets and what is read of it.
-    private var flow: FlowReader?
+    private(set) var flow: FlowReader?
 
     /// A hostile file may nest without end.
     private static let depthLimit = 128

@@ -30,6 +30,11 @@ struct FlowReader {
         self.mayBeKey ? self.levels.last?.keys ?? [:] : [:]
     }
 
+    /// The steps that are open and have said their names, the innermost last.
+    var steps: [String] {
+        self.levels.compactMap { $0.keys["id"] }
+    }
+
     var mayBeKey: Bool {
         guard let last = self.levels.last else {
             return false

@@ -160,6 +160,9 @@ extension RunbookDocument {
         guard index.definition(of: mention.symbol) != nil else {
             throw RenameProblem(message: "'\(mention.symbol.name)' is not defined in this file")
         }
+        guard !Naming.wordsOfExpressions.contains(name) else {
+            throw RenameProblem(message: "'\(name)' means something else in expressions")
+        }
         guard Naming.isName(name) else {
             throw RenameProblem(message: "'\(name)' is no name: it begins with a-z and goes on with a-z, 0-9 and '_'")
         }

@@ -131,4 +131,9 @@ import Testing
         #expect(document.diagnostics == [])
         #expect(document.completions(at: text.utf8.count - 1).items.isEmpty)
     }
+
+    @Test func `a step in braces sees the other steps`() throws {
+        let text = "  - { id: first, pause: 1s }\n  - { id: new, when: \"steps.¦\", pause: 1s }\n"
+        #expect(try EditedRunbook(text).completions.contains("first"))
+    }
 }
