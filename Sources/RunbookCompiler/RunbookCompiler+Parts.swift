@@ -56,7 +56,14 @@ extension RunbookCompiler {
         types.add("undone", .list(.record(ResultTypes.node)))
         var inner = RegionScope(types: types, indices: StepIndices(), count: 1, role: .undo)
         inner.impliedTargets = implied
-        self.regions[id.index].states = [self.state(undo, &inner)]
+        let state = self.state(undo, &inner)
+        self.regions[id.index].states = [state]
+        var list = RuleRegion(steps: [undo])
+        list.add(state.action, inner, known: self.environment.steps, regions: self.regions)
+        if case .run(let run) = step.verb, let act = list.acts.first, act.syntax.local?.value != true {
+            act.nodes = act.nodes ?? run.targets?.nodes
+        }
+        self.lists[id] = list
         return id
     }
 

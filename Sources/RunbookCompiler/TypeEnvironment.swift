@@ -80,6 +80,9 @@ final class StepTypes {
     /// The names that loops and `set` give.
     private(set) var ownNames: [Spanned<String>] = []
 
+    /// What `set` gives to each name.
+    private(set) var definitions: [String: [ExpressionSyntax]] = [:]
+
     private struct Known {
         let step: StepSyntax
         let list: StepList
@@ -117,6 +120,33 @@ final class StepTypes {
         self.places[name] != nil
     }
 
+    /// The names that nodes may come from: those in the expression, in what its variables were set to, and in the targets of steps whose results it reads.
+    func origins(of expression: ExpressionSyntax?) -> Set<String> {
+        var names: Set<String> = []
+        var open = [expression]
+        for _ in 0..<Self.originLimit where !open.isEmpty {
+            for reference in open.removeLast()?.cel?.referencedPaths ?? [] {
+                if reference.root == "steps", reference.path.count > 2, reference.path[2] == "results" {
+                    open.append(self.places[reference.path[1]].flatMap { self.steps[$0].step.targets })
+                } else if names.insert(reference.root).inserted {
+                    open += self.definitions[reference.root]?.prefix(Self.originLimit).map(Optional.some) ?? []
+                }
+            }
+        }
+        return names
+    }
+
+    /// How many expressions are followed for that.
+    private static let originLimit = 16
+
+    /// What a variable stands for that is set at one place; anything else stands for itself.
+    func meaning(of node: CELNode) -> CELNode {
+        guard case .global(let name) = node.kind, let given = self.definitions[name], given.count == 1 else {
+            return node
+        }
+        return given[0].cel?.root ?? node
+    }
+
     /// Whether a step of this name begins before the other.
     func stands(_ name: String, above step: StepSyntax) -> Bool {
         guard let place = self.places[name], let other = self.places[step.name.value] else {
@@ -148,7 +178,11 @@ final class StepTypes {
                 for branch in parallel.branches {
                     self.add(branch.steps, in: .branch(of: step.name.value, branch.name.value))
                 }
-            case .set(let values): self.ownNames += values.map(\.name)
+            case .set(let values):
+                self.ownNames += values.map(\.name)
+                for value in values {
+                    self.definitions[value.name.value, default: []] += value.value.map { [$0] } ?? []
+                }
             case .probe, .wait, .run, .approve, .notify, .choose, .request, .call, .pause, .finish, .invalid: break
             }
         }
@@ -339,6 +373,15 @@ enum ProbeResult: Hashable, CaseIterable {
 }
 
 extension StepSyntax {
+    fileprivate var targets: ExpressionSyntax? {
+        switch self.verb {
+        case .probe(let probe): probe.targets?.nodes
+        case .wait(let wait): wait.targets?.nodes
+        case .run(let run): run.targets?.nodes
+        default: nil
+        }
+    }
+
     /// What `steps.ID` is.
     var recordType: CELRecordType {
         switch self.verb {

@@ -79,6 +79,9 @@ extension RunbookParser {
     }
 
     func onFailure(_ node: YAMLNode) -> FailureSyntax? {
+        if node.scalar?.text == "undo" {
+            return FailureSyntax(undoes: true, undoKey: node.span, steps: nil)
+        }
         guard case .mapping = node.kind else {
             return FailureSyntax(undoes: false, steps: self.steps(node, of: "'on_failure'", under: "on_failure"))
         }

@@ -411,7 +411,7 @@ extension RunbookParser {
         guard let scalar = body.scalar, let length = Milliseconds(text: scalar.text) else {
             if let scalar = body.scalar, !scalar.text.isEmpty, Self.looksLikeDuration(scalar.text) {
                 self.sink.report(.badDuration(scalar.text, at: scalar.span))
-                return nil
+                return ExpressionSyntax(scalar: scalar, cel: nil)
             }
             return reader.expression(body, "pause")
         }

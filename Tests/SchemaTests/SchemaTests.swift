@@ -150,7 +150,7 @@ import Testing
             words(ZooKeeperQuestion.self), words(KafkaQuestion.self), words(ServiceVerb.self), words(EffectClass.self),
             words(RepeatPolicy.self), ["all", "any"], words(ApproveAction.Silence.self), words(Retry.Backoff.self),
             words(BecomeMethod.self), words(ApprovalAnswer.self), words(NodeBeginning.self),
-            words(DNSAddressType.self), words(AlertSyntax.CatchUp.self),
+            words(DNSAddressType.self), words(AlertSyntax.CatchUp.self), ["undo"],
             // No step cancels its run.
             words(RunOutcome.self).filter { $0 != RunOutcome.cancelled.rawValue },
             // A setting is no secret.

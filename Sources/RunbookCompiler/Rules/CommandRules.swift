@@ -120,6 +120,8 @@ enum CommandRules {
         ("unclean.leader.election.enable=true", "lets a replica lead that lacks records, and they are lost"),
         ("--election-type unclean", "lets a replica lead that lacks records, and they are lost"),
         ("--election-type=unclean", "lets a replica lead that lacks records, and they are lost"),
+        ("--election-type UNCLEAN", "lets a replica lead that lacks records, and they are lost"),
+        ("--election-type=UNCLEAN", "lets a replica lead that lacks records, and they are lost"),
         ("snapshot.trust.empty=true", "lets a ZooKeeper member start without its snapshot"),
         ("--ignore-formatted", "formats a folder that may hold data"),
         ("-XX:OnOutOfMemoryError=kill -9", "kills a process that may still be writing"),
@@ -135,7 +137,7 @@ enum CommandRules {
         guard act.isMarked, self.surrenders.contains(where: { act.holds($0.mark) }) else {
             return []
         }
-        for command in act.commands {
+        for command in act.commands where command.program?.hasSuffix("grep") != true {
             let text = command.words.text
             if let found = self.surrenders.first(where: { text.holds($0.mark) }) {
                 return [

@@ -82,6 +82,7 @@ struct ExpertRules {
         found += CommandRules.check(regions) + WordRules.check(regions) + order.check(regions)
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
         found += TimeRules.check(regions, self)
+        found += self.aboutSingleSteps(in: self.undoings)
         // Who destroys data without a copy need not be told that it is all of it.
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CareRules.check(regions, rest)
@@ -93,14 +94,26 @@ struct ExpertRules {
     func aboutCommands(outside errors: [Diagnostic]) -> [Diagnostic] {
         let places = errors.lazy.map(\.span).filter { $0.isInFile(of: self.syntax.name.span) }.map(\.start.offset)
             .sorted()
-        let regions = self.regions().map { region in
+        let regions = (self.regions() + self.undoings).map { region in
             region.keeping { step in
                 let next = places.partitioningIndex { $0 >= step.span.start.offset }
                 return next == places.endIndex || places[next] >= step.span.end.offset
             }
         }
-        let ofActs = regions.flatMap(\.acts).flatMap { CommandRules.check($0) + WordRules.check($0) }
+        return self.aboutSingleSteps(in: regions)
+    }
+
+    private func aboutSingleSteps(in regions: [RuleRegion]) -> [Diagnostic] {
+        let order = OrderRules(self)
+        let ofActs = regions.flatMap(\.acts).flatMap {
+            CommandRules.check($0) + WordRules.check($0) + order.severalAtOnce($0)
+        }
         return ofActs + CommandRules.check(regions) + WordRules.check(regions)
+    }
+
+    /// What undoes steps: when it is walked cannot be told from the text, so each is judged by itself.
+    private var undoings: [RuleRegion] {
+        self.plan.regions.filter { $0.role == .undo }.compactMap { self.lists[$0.id] }
     }
 
     /// The lists of steps, loops included, outermost first.

@@ -67,7 +67,10 @@ struct KnownCommand: Hashable, Sendable {
     static func withoutPrefix(_ words: [ShellWord]) -> ArraySlice<ShellWord> {
         var rest = words[...]
         while let word = rest.first?.text {
-            if self.prefixes.contains(self.program(word)) {
+            if word == "command", rest.dropFirst().first?.text.lowercased() == "-v" {
+                // It only says where a program is.
+                break
+            } else if self.prefixes.contains(self.program(word)) {
                 rest = rest.dropFirst()
                 while let option = rest.first?.text, option.hasPrefix("-") {
                     rest = rest.dropFirst(option == "-u" || option == "-g" || option == "-n" && word != "sudo" ? 2 : 1)
@@ -223,7 +226,8 @@ struct KnownCommand: Hashable, Sendable {
             }
             let paths = rest.filter { !$0.hasPrefix("-") }
             if isRecursive {
-                return paths.contains { !self.isScratch($0) } ? (.wipes, "-r") : nil
+                // Without a path it gets them from elsewhere, such as from `xargs`.
+                return paths.isEmpty || paths.contains { !self.isScratch($0) } ? (.wipes, "-r") : nil
             }
             return paths.contains { $0.contains("*") && self.isData($0) } ? (.wipes, nil) : nil
         case "mkfs", "wipefs", "shred", "blkdiscard", "fdisk", "sgdisk", "parted", "lvremove", "vgremove":
@@ -263,7 +267,9 @@ struct KnownCommand: Hashable, Sendable {
         case "kafka-storage": return rest.first == "format" ? (.wipes, "format") : nil
         case "kafka-topics": return rest.contains("--delete") ? (.wipes, "--delete") : nil
         case "kafka-delete-records": return (.wipes, nil)
-        case "kafka-leader-election": return rest.contains { $0.lowercased() == "unclean" } ? (.wipes, "unclean") : nil
+        case "kafka-leader-election":
+            return rest.contains { ["unclean", "--election-type=unclean"].contains($0.lowercased()) }
+                ? (.wipes, "unclean") : nil
         case "kafka-consumer-groups":
             return rest.contains("--reset-offsets") && rest.contains("--execute")
                 ? (.movesData, "--reset-offsets") : nil

@@ -32,7 +32,13 @@ enum MarginRules {
             guard act.effect == .stops, act.step.require == nil, !act.startsAgain,
                 act.isOver(members, in: region) || act.effect(onService: "zookeeper") == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
-                let targets = Targets(nodes, in: region, members, rules, isChosen: act.step.when != nil)
+                let targets = Targets(
+                    act.known.meaning(of: nodes),
+                    in: region,
+                    members,
+                    rules,
+                    isChosen: act.step.when != nil
+                )
             else {
                 return nil
             }

@@ -36,8 +36,10 @@ struct OrderRules {
     }
 
     /// Several members of a cluster taken down together; under a `require` they are taken one at a time, whatever the size says.
-    private func severalAtOnce(_ act: RuleRegion.Act) -> [Diagnostic] {
-        guard let size = act.syntax.batch?.size, size.value.isMoreThanOne, act.step.require == nil,
+    func severalAtOnce(_ act: RuleRegion.Act) -> [Diagnostic] {
+        guard let batch = act.syntax.batch,
+            let size = ([batch.size].compactMap { $0 } + batch.ramp).first(where: \.value.isMoreThanOne),
+            act.effect.takesDown, act.step.require == nil,
             act.isOver(self.members)
         else {
             return []

@@ -151,14 +151,14 @@ extension Selection {
 extension RuleRegion.Act {
     /// Whether its targets come from one of the selections, by name or through the loop around it.
     func isOver(_ selections: Set<String>, in region: RuleRegion? = nil) -> Bool {
-        let names = self.syntax.targets?.nodes?.cel?.freeNames ?? []
-        if names.contains(where: { selections.contains($0) }) {
+        let names = self.known.origins(of: self.nodes)
+        if !names.isDisjoint(with: selections) {
             return true
         }
         guard let loop = region?.loop, let variable = loop.syntax.name?.value, names.contains(variable) else {
             return false
         }
-        return loop.syntax.elements?.cel?.freeNames.contains { selections.contains($0) } ?? false
+        return !self.known.origins(of: loop.syntax.elements).isDisjoint(with: selections)
     }
 
     /// The selection all of whose nodes are targets, at once or one after the other.

@@ -33,12 +33,24 @@ struct RuleRegion {
         let syntax: RunSyntax
         let effect: EffectClass
         let commands: [Command]
+        /// Its targets; of an undo that names none, those of what it undoes.
+        var nodes: ExpressionSyntax?
+        let known: StepTypes
         /// Whether something may stand in the commands that a rule looks for by its text.
         let isMarked: Bool
         /// Whether one of the commands is a program that a rule knows by its name.
         let isFamiliar: Bool
 
-        init(index: Int, step: StepSyntax, syntax: RunSyntax, effect: EffectClass, commands: [Command]) {
+        init(
+            index: Int,
+            step: StepSyntax,
+            syntax: RunSyntax,
+            effect: EffectClass,
+            commands: [Command],
+            known: StepTypes
+        ) {
+            self.nodes = syntax.targets?.nodes
+            self.known = known
             self.index = index
             self.step = step
             self.syntax = syntax
@@ -198,7 +210,9 @@ struct RuleRegion {
             if self.acts.last?.effect != effect {
                 self.effects.insert(effect)
             }
-            self.acts.append(Act(index: index, step: step, syntax: syntax, effect: effect, commands: scope.commands))
+            self.acts.append(
+                Act(index: index, step: step, syntax: syntax, effect: effect, commands: scope.commands, known: known)
+            )
         case .request(let syntax): self.requests.append((step, syntax))
         case .probe: self.probes.append(index)
         case .wait: self.waits.append(index)

@@ -24,6 +24,10 @@ struct New: ParsableCommand {
     var folder = "."
 
     func run() throws {
+        guard self.name != "null" else {
+            Terminal.say("YAML reads 'null' as nothing; choose another name")
+            throw ExitCode.askedWrongly
+        }
         guard Naming.isRunbookName(self.name) else {
             Terminal.say(
                 "'\(self.name)' is no name: it begins with a letter a-z and goes on with a-z, 0-9, '_' and '-'"
