@@ -9,64 +9,6 @@ package import RunVocabulary
 ///
 /// It renders commands with the same code that runs use; what only a probe can tell is given as its expression and a bound.
 package struct PlanPreview: Sendable {
-    package struct Step: Hashable, Sendable {
-        package var state: PlanState
-        package var region: RegionID
-        /// How many lists of steps are around it.
-        package var depth: Int
-        /// Whether it is what undoes the step before.
-        package var isUndo: Bool
-        package var targets: TargetPreview?
-        /// Of a loop: how many elements its list has at most, where that can be told.
-        package var elements: Int?
-        package var commands: [CommandPreview]
-        /// For computed targets: what each that may be among them would be sent, as far as it can be told.
-        package var possible: [PossibleCommand]
-        /// From entering to leaving it, if all goes well.
-        package var best: Milliseconds
-        /// The longest; ``PlanPreview/endless`` when nobody can tell.
-        package var worst: Milliseconds
-    }
-
-    /// A length that only the run itself can tell, and that no deadline bounds.
-    package struct Unbounded: Hashable, Sendable {
-        package var step: StepName
-        package var expression: String
-    }
-
-    /// What is as long as this has no bound.
-    package static let endless = Milliseconds(.max)
-
-    package enum TargetPreview: Hashable, Sendable {
-        case nodes([NodeName])
-        /// Only a probe can tell; at most so many, and none but these.
-        case computed(expression: String, atMost: Int, among: [NodeName])
-
-        package var most: Int {
-            switch self {
-            case .nodes(let nodes): nodes.count
-            case .computed(_, let most, _): most
-            }
-        }
-
-        package var candidates: [NodeName] {
-            switch self {
-            case .nodes(let nodes), .computed(_, _, let nodes): nodes
-            }
-        }
-    }
-
-    /// One command for several targets, of which a probe will tell which are among them.
-    package struct PossibleCommand: Hashable, Sendable {
-        package var targets: [NodeName]
-        package var command: Act.Command
-    }
-
-    package struct CommandPreview: Hashable, Sendable {
-        package var target: NodeName?
-        package var command: Act.Command
-    }
-
     private var context: RunContext
     /// The selections whose nodes are certain, of the runbook that is being walked.
     private var selections: Set<String> = []
@@ -79,6 +21,9 @@ package struct PlanPreview: Sendable {
     private var worstAtTheEnd = Milliseconds.zero
     /// All that can be undone, one after the other.
     private var worstOfUndoing = Milliseconds.zero
+    /// How long what has just been walked may go on when it is stopped: a runbook that is called walks the lists at its end.
+    private var tidying = Milliseconds.zero
+    private var tidyingOfMain = Milliseconds.zero
     /// The step that takes the largest part of it.
     package private(set) var dominating: StepName?
     /// Of the whole run, if all goes well: pauses, and what waits must see before they believe it.
@@ -129,9 +74,13 @@ package struct PlanPreview: Sendable {
     private mutating func walk() {
         (self.steps, self.unbounded) = ([], [])
         (self.worstAtTheEnd, self.worstOfUndoing) = (.zero, .zero)
+        self.tidying = .zero
         let main = self.add(Plan.main, depth: 0)
-        (self.worst, self.dominating, self.shortest) = (main.worst, main.dominating, main.best)
-        if self.plan.deadline != nil {
+        self.tidyingOfMain = self.tidying
+        (self.worst, self.dominating, self.shortest) = (
+            main.worst, main.dominating, min(main.best, self.plan.deadline ?? main.best)
+        )
+        if self.plan.deadline != nil, self.tidying != Self.endless {
             self.unbounded = []
         }
         for region in [self.plan.onFailure, self.plan.finally].compactMap({ $0 }) {
@@ -155,7 +104,7 @@ package struct PlanPreview: Sendable {
     /// What is in flight when a deadline passes is given time to stop. Waiting for a person to settle what is in doubt has no bound but
     /// the deadline.
     package var longest: Milliseconds {
-        let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping) } ?? self.worst
+        let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping + self.tidyingOfMain) } ?? self.worst
         return main + self.worstAtTheEnd + (self.plan.undoesSomewhere ? self.worstOfUndoing : .zero)
     }
 
@@ -186,6 +135,7 @@ package struct PlanPreview: Sendable {
                 )
             )
             let known = self.unbounded.count
+            let tidyingOfOthers = exchange(&self.tidying, with: .zero)
             var (best, worst) = self.times(of: state, targets)
             if let inside = self.times(inside: state, elements, depth) {
                 (best, worst) = inside
@@ -193,10 +143,10 @@ package struct PlanPreview: Sendable {
             let planned = self.context.step(StateID(region: region, index: place))
             worst = worst + self.longestLook * planned.mostLooks(onTargets: targets?.most ?? 1, in: self.plan)
             if let deadline = state.deadline {
-                worst = min(worst, deadline + self.stopping(of: state))
+                worst = self.cut(worst, of: state, at: deadline, known)
                 best = min(best, deadline)
-                self.unbounded.removeSubrange(known...)
             }
+            self.tidying = max(self.tidying, tidyingOfOthers)
             if let undo = state.undo {
                 // Walked at the end of the run, if at all.
                 let worst = self.add(undo, depth: depth + 1).worst
@@ -223,6 +173,7 @@ package struct PlanPreview: Sendable {
         case .forEach(let loop): return self.times(of: loop, state, elements, depth)
         case .parallel(let parallel):
             let branches = parallel.branches.map { self.add($0.body, depth: depth + 1) }
+            self.tidying = self.tidying * (self.takesTurns(state) ? branches.count : 1)
             let needed = parallel.join.needed(of: branches.count)
             let ends = branches.map(\.best).sorted()
             let worst = branches.map(\.worst).reduce(.zero) { self.takesTurns(state) ? $0 + $1 : max($0, $1) }
@@ -246,11 +197,12 @@ package struct PlanPreview: Sendable {
         let known = self.unbounded.count
         var main = self.add(call.regions.main, depth: depth + 1)
         if let deadline = call.regions.deadline {
-            self.unbounded.removeSubrange(known...)
-            main.worst = min(main.worst, deadline + self.stopping(of: state))
+            main.worst = self.cut(main.worst, of: state, at: deadline, known)
         }
+        let inside = self.tidying
         let rest = [call.regions.onFailure, call.regions.finally].compactMap { $0 }
             .reduce(Milliseconds.zero) { $0 + self.add($1, depth: depth + 1).worst }
+        self.tidying = inside + rest
         return (main.best, main.worst + rest)
     }
 
@@ -264,6 +216,9 @@ package struct PlanPreview: Sendable {
         let before = self.worstOfUndoing
         self.worstOfUndoing = .zero
         let body = self.add(loop.body, depth: depth + 1)
+        if self.takesTurns(state) {
+            self.tidying = self.tidying * max(loop.serial.resolved(of: elements?.most ?? Int(Int32.max)), 1)
+        }
         let undoing = self.worstOfUndoing
         let round = body.worst + pause
         guard let most = elements?.most else {
@@ -295,8 +250,18 @@ package struct PlanPreview: Sendable {
         self.plan.holds(in: state) { $0.require != nil && $0.action.acting?.effect.changesTheWorld ?? false }
     }
 
-    private func stopping(of state: PlanState) -> Milliseconds {
-        self.plan.holds(in: state) { $0.action.acting != nil } ? Self.stopping : .zero
+    /// The longest that what has just been walked takes under a deadline; so many reasons for no bound were known before it.
+    private mutating func cut(
+        _ worst: Milliseconds,
+        of state: PlanState,
+        at deadline: Milliseconds,
+        _ known: Int
+    ) -> Milliseconds {
+        if self.tidying != Self.endless {
+            self.unbounded.removeSubrange(known...)
+        }
+        let stopping = self.plan.holds(in: state) { $0.action.acting != nil } ? Self.stopping : .zero
+        return min(worst, deadline + stopping + self.tidying)
     }
 
     // MARK: Steps
@@ -485,7 +450,7 @@ package struct PlanPreview: Sendable {
             let isSingle = state.require != nil && action.fullEffect.changesTheWorld
             return (pauses, one * (isSingle ? count : batches) + pauses)
         case .request: return (.zero, state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero)
-        case .notify: return (.zero, .seconds(30))
+        case .notify: return (.zero, Notice.longestDelivery)
         case .choose, .set, .finish, .forEach, .parallel, .call: return (.zero, .zero)
         }
     }

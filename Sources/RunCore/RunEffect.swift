@@ -169,6 +169,9 @@ package struct Gate: Hashable, Sendable {
 }
 
 package struct Notice: Hashable, Sendable {
+    /// After so long a channel that has not taken it is given up.
+    package static let longestDelivery = Milliseconds.seconds(30)
+
     package var id: NoticeID
     package var step: StepKey?
     package var channels: [String]

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 /// Which nodes a step is about, or why it must not be about any.
@@ -140,7 +140,7 @@ extension PlanAction {
     ///
     /// Messages are not among them: they tell what is known and must never hold up a run. `require` and `until` are not either:
     /// they are looked at again and again later.
-    var preparedExpressions: [Expression] {
+    package var preparedExpressions: [Expression] {
         switch self {
         case .probe(let action): action.targets.map { [$0.nodes] } ?? []
         case .wait(let action): action.targets.map { [$0.nodes] } ?? []

@@ -100,7 +100,10 @@ extension Rehearsal {
         let channels = notice.channels.joined(separator: ", ")
         self.trace(.told(notice.channels, notice.severity, notice.message))
         self.note(.notice, step: notice.step, "\(notice.severity.rawValue) to \(channels): \(notice.message)")
-        self.queue.add(.told(notice), at: self.now + self.generator.length(in: self.scenario.durations.notice))
+        self.queue.add(
+            .told(notice),
+            at: self.now + min(self.generator.length(in: self.scenario.durations.notice), Notice.longestDelivery)
+        )
     }
 
     // MARK: Notes

@@ -186,4 +186,15 @@ import Testing
         }
         #expect(try longest("some.all(n, n.serving)") == longest("size(some) > 1") + Inventory.lookTimeout * looks)
     }
+
+    @Test(arguments: [
+        "steps: [{ id: c, call: { runbook: sub.yaml }, deadline: 1m }]",
+        "deadline: 1m\nsteps: [{ id: c, call: { runbook: sub.yaml } }]",
+        "steps: [{ id: l, for_each: { as: x, in: '[1, 2]' }, deadline: 1m, steps: [{ id: c, call: { runbook: sub.yaml } }] }]",
+    ])
+    func `a deadline does not cut short how a called runbook tidies up`(text: String) throws {
+        let sub = "runbook: sub\nsteps: [{ id: p, pause: 5m }]\nfinally: [{ id: q, pause: 1h }]\n"
+        let preview = PlanPreview(of: try PlanFixture.binding("runbook: r\n\(text)\n", calling: ["sub.yaml": sub]))
+        #expect((.minutes(61) ..< .minutes(62)).contains(preview.longest))
+    }
 }
