@@ -40,16 +40,24 @@ struct Decisions: Sendable {
         if self.cutShort.contains(state.step) {
             ways.append("has more combinations of answers than the \(Oracle.combinationLimit) that are tried")
         }
-        if case .choose(let action) = state.action {
-            let branches = action.branches.map { ($0.reason, $0.next, "by line \($0.when.place.line)") }
-            for case (let words, .state(let next), let how) in branches + [
-                ("otherwise", action.otherwise, "by 'otherwise'")
-            ]
-            where self.chosen[state.step]?.contains(words) != true && !Self.isWayOut(next, others) {
-                ways.append("never leads to '\(others[next].step)' \(how)")
-            }
+        for (next, how) in self.untakenBranches(of: state) where !Self.isWayOut(next, others) {
+            ways.append("never leads to '\(others[next].step)' \(how)")
         }
         return ways.map { "'\(state.step)' (line \(state.place.line)) \($0)" }
+    }
+
+    /// Where the branches of a `choose` lead that were never taken.
+    func untakenBranches(of state: PlanState) -> [(next: Int, how: String)] {
+        guard case .choose(let action) = state.action else {
+            return []
+        }
+        let branches = action.branches.map { ($0.reason, $0.next, "by line \($0.when.place.line)") }
+        return (branches + [("otherwise", action.otherwise, "by 'otherwise'")]).compactMap { words, next, how in
+            guard case .state(let next) = next, self.chosen[state.step]?.contains(words) != true else {
+                return nil
+            }
+            return (next, how)
+        }
     }
 
     private static func isWayOut(_ index: Int, _ states: [PlanState]) -> Bool {

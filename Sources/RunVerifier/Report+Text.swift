@@ -115,6 +115,9 @@ extension VerificationReport {
         guard open == 0 else {
             return "\(plan.runbook): \(open) of \(self.items.count) properties could not be decided"
         }
+        guard !self.hasGap else {
+            return "\(plan.runbook): not proved: nothing is violated, and there are ways that could not be tried"
+        }
         let vacuous = self.items.count { if case .vacuous = $0.verdict { true } else { false } }
         let rest = vacuous == 0 ? "" : "; of \(vacuous) nothing is proved"
         return "\(plan.runbook): \(self.items.count - vacuous) properties hold on every path within these bounds\(rest)"

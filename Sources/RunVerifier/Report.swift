@@ -39,8 +39,8 @@ package struct VerificationReport: Sendable {
     package var values: [String]
     /// Ways that conditions never went; empty where the search did not come to its end.
     package var untried: [String]
-    /// Whether the real world may skip a safeguard that the pretend one cannot, with the very values that were given.
-    private var hasGap = false
+    /// Whether the real world may go a way that the pretend one cannot, with the very values that were given.
+    private(set) var hasGap = false
 
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
@@ -72,12 +72,26 @@ package struct VerificationReport: Sendable {
                 verdict: Self.verdict(on: property, verification.binding, exploration)
             )
         }
+        self.qualify(by: vacuity, in: verification.binding.inventory)
+    }
+
+    /// Takes back what holds only for want of trying.
+    private mutating func qualify(by vacuity: Vacuity, in inventory: Inventory) {
+        let fixed = vacuity.fixedReadings(in: inventory)
+        self.untried += fixed
+        self.hasGap = !fixed.isEmpty
         for (index, item) in self.items.enumerated() {
-            let safeguards = vacuity.untestedSafeguards(of: item.property)
-            if case .holds = item.verdict, let first = safeguards.first {
-                let reason = "'\(first.step)' has a 'when', and was skipped on no path that was tried"
-                self.items[index].verdict = .vacuous(reason: reason)
-                self.hasGap = self.hasGap || safeguards.contains { !$0.decidesByFixedValue }
+            guard case .holds = item.verdict else {
+                continue
+            }
+            let bypasses = vacuity.bypasses(of: item.property)
+            if item.property == .everyPathEnds, let boundless = self.boundless {
+                self.items[index].verdict = .violated(reason: boundless, nil)
+            } else if let first = bypasses.first {
+                self.items[index].verdict = .vacuous(reason: first.reason)
+                self.hasGap = self.hasGap || bypasses.contains { !$0.state.decidesByFixedValue }
+            } else if !fixed.isEmpty {
+                self.items[index].verdict = .narrowed(reason: "what is untried")
             }
         }
     }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 import RunPlan
 import RunVocabulary
 
@@ -24,11 +25,57 @@ struct Vacuity {
         }
     }
 
-    /// The steps that a property rests on and whose `when` never kept them from being done: it may hold only in the pretend world.
-    func untestedSafeguards(of property: Property) -> [PlanState] {
-        self.plan.states.map(\.state).filter { state in
-            self.rests(property, on: state) && self.exploration.reached.contains(state.step)
-                && self.exploration.decisions.isNeverSkipped(state)
+    /// The steps that were come to and decide by what the pretend world does not vary, in words.
+    func fixedReadings(in inventory: Inventory) -> [String] {
+        let readings = FixedReadings(inventory)
+        return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
+            readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) decides by \($0)" }
+        }
+    }
+
+    /// The steps with a way that was never tried and passes by what a property rests on: it may hold only in the pretend world.
+    func bypasses(of property: Property) -> [(state: PlanState, reason: String)] {
+        self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.compactMap { id, state in
+            if self.rests(property, on: state), self.exploration.decisions.isNeverSkipped(state) {
+                return (state, "'\(state.step)' has a 'when', and was skipped on no path that was tried")
+            }
+            let branch = self.exploration.decisions.untakenBranches(of: state).first {
+                self.mayBreak(property, from: id, to: $0.next)
+            }
+            return branch.map { (state, "'\(state.step)' was left \($0.how) on no path that was tried") }
+        }
+    }
+
+    /// Whether the arrows lead through a branch to what a property is about, and through nothing that it rests on.
+    private func mayBreak(_ property: Property, from choice: StateID, to next: Int) -> Bool {
+        let states = self.plan[choice.region].states
+        let guards = Set(states.indices.filter { self.plan.holds(in: states[$0]) { self.rests(property, on: $0) } })
+        func unguarded(from start: Int) -> Set<Int> {
+            var (found, open) = (Set<Int>(), [start])
+            while let index = open.popLast() {
+                open += !guards.contains(index) && found.insert(index).inserted ? states[index].destinations : []
+            }
+            return found
+        }
+        return !guards.isEmpty && unguarded(from: 0).contains(choice.index)
+            && unguarded(from: next).contains { self.isJudged(property, at: states[$0]) }
+    }
+
+    private func isJudged(_ property: Property, at state: PlanState) -> Bool {
+        guard case .own(let index) = property else {
+            return self.plan.holds(in: state) { $0.action.acting?.effect.endangersData ?? false }
+        }
+        switch self.plan.properties[index] {
+        case .before(_, let then): return self.plan.holds(in: state) { $0.step == then }
+        case .everyPathNotifies(_, let unless), .everyPathPasses(_, let unless):
+            if let last = self.plan.finally, self.plan[last].states.contains(where: { self.rests(property, on: $0) }) {
+                return false
+            }
+            guard case .finish(let outcome, _) = state.action else {
+                return state.routes.succeeded == .end && unless != .succeeded
+            }
+            return outcome != unless
+        default: return false
         }
     }
 
@@ -41,6 +88,8 @@ struct Vacuity {
         }
         switch self.plan.properties[index] {
         case .before(let step, _), .everyPathPasses(let step, _), .afterInDoubt(_, let step): return step == state.step
+        case .everyPathNotifies(let channel, _):
+            return if case .notify(let action) = state.action { action.channels.contains(channel) } else { false }
         default: return false
         }
     }

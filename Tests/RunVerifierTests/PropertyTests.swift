@@ -269,7 +269,7 @@ import Testing
         let property = "  - every_path: { ends_within: 2h }"
         let text = Prover.runbook(steps, properties: property)
         let report = try Prover().report(on: text)
-        #expect(report.violated == ["every path ends within 2h"])
+        #expect(report.violated == ["every path ends within 2h", "every path ends"])
         let words = report.text(of: try Prover.plan(text), took: .seconds(1))
         #expect(words.contains("✗ no bound: how long 'each' takes depends on 'steps.which.results[0]"), "\(words)")
         let bounded = Prover.runbook(steps, properties: property, head: "deadline: 1h")
