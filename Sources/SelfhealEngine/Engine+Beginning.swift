@@ -13,7 +13,7 @@ import WorldAdapters
 extension Engine {
     /// Where commands on the engine's own machine leave their receipts.
     var receiptFolder: String {
-        "\(self.configuration.storeFolder)/effects"
+        "\(self.configuration.storeFolder.absolutePath)/effects"
     }
 
     /// Writes a new run down together with the first thing that happens in it, and drives it to its end.

@@ -2,7 +2,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
-import Glibc
 import Notifications
 import RunVocabulary
 import SelfhealConfiguration
@@ -25,15 +24,6 @@ extension SelfhealConfiguration {
 }
 
 extension ChannelConfiguration {
-    /// A configuration that was named by a path from here has its own paths from here, too.
-    private static func absolute(_ path: String) -> String {
-        guard !path.hasPrefix("/"), let folder = getcwd(nil, 0) else {
-            return path
-        }
-        defer { free(folder) }
-        return "\(String(cString: folder))/\(path)"
-    }
-
     fileprivate init(_ kind: Channel.Kind) {
         switch kind {
         case .smtp(let mail):
@@ -59,7 +49,7 @@ extension ChannelConfiguration {
                 )
             )
         case .slack(let url): self = .slack(Slack(url: url))
-        case .file(let path): self = .file(path: Self.absolute(path))
+        case .file(let path): self = .file(path: path.absolutePath)
         case .console: self = .file(path: "/dev/stderr")
         }
     }

@@ -193,7 +193,7 @@ enum ParameterValues {
             guard secrets.contains(name) else {
                 try self.refuse("'\(plan.runbook)' has no secret parameter '\(name)'")
             }
-            references[name] = .file(self.whole(String(text[text.index(after: equals)...])))
+            references[name] = .file(String(text[text.index(after: equals)...]).absolutePath)
         }
         for text in given {
             guard let equals = text.firstIndex(of: "="), secrets.contains(String(text[..<equals])) else {
@@ -207,7 +207,7 @@ enum ParameterValues {
                 )
             }
             if case .file(let path) = reference {
-                references[name] = .file(self.whole(path))
+                references[name] = .file(path.absolutePath)
             } else {
                 references[name] = reference
             }
@@ -216,15 +216,6 @@ enum ParameterValues {
             try self.refuse("the secret '\(name)' must be given: --param-file \(name)=PATH")
         }
         return references.isEmpty ? nil : references
-    }
-
-    /// The path from the root: whoever resumes the run may do so from another folder.
-    private static func whole(_ path: String) -> String {
-        guard !path.hasPrefix("/"), let folder = getcwd(nil, 0) else {
-            return path
-        }
-        defer { free(folder) }
-        return "\(String(cString: folder))/\(path)"
     }
 
     fileprivate static func refuse(_ text: String) throws -> Never {

@@ -1,0 +1,15 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Glibc
+
+extension String {
+    /// The path from the root, for whoever is in another folder than we are.
+    package var absolutePath: String {
+        guard !self.hasPrefix("/"), let folder = getcwd(nil, 0) else {
+            return self
+        }
+        defer { free(folder) }
+        return "\(String(cString: folder))/\(self)"
+    }
+}
