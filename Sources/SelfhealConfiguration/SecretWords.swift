@@ -15,7 +15,10 @@ enum SecretWords {
     private static let openKeys: Set<String> = ["host_key", "public_key"]
 
     static func hides(_ text: String, at path: [String]) -> Bool {
-        if text.contains("://"), text.contains("@") || text.lowercased().contains("password=") {
+        if text.contains("://"),
+            text.contains("@")
+                || (self.words + ["key", "auth", "sig"]).contains(where: { text.lowercased().contains("\($0)=") })
+        {
             return true
         }
         return path.contains { key in
