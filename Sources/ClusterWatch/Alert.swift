@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
@@ -13,6 +14,8 @@ package struct Alert: Hashable, Sendable {
     package let isFiring: Bool
     /// When it began, as its sender says; the same alert that begins anew is another incident.
     package let began: String
+    /// When it was over, as its sender says.
+    var ended = ""
     /// What it is about: the same name and labels give the same text, whoever sends them.
     package let subject: String
 
@@ -25,6 +28,16 @@ package struct Alert: Hashable, Sendable {
         let pairs = JSON.array(self.labels.flatMap { [.string($0.name), .string($0.value)] })
         let digest = ContentDigest(ofCanonical: .array([.string(kind.rawValue), .string(name), pairs]))
         self.subject = (kind == .cron ? Self.cronMark : "") + String(digest.hexadecimal.prefix(32))
+    }
+
+    /// Whether this word that something is over is about what began then: one that comes late says nothing of the next incident.
+    package func ends(whatBegan began: String) -> Bool {
+        guard self.kind == .alert, let other = CELTimestamp(parsing: began),
+            let end = [self.began, self.ended].compactMap(CELTimestamp.init(parsing:)).max()
+        else {
+            return true
+        }
+        return other <= end
     }
 
     /// Begins the subject of a time, and of nothing else: it is no hexadecimal digit.

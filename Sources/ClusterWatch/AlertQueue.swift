@@ -47,6 +47,10 @@ struct AlertQueue: Hashable, Sendable {
         self.lines[runbook] == nil
     }
 
+    func runbooks(withMoreThan count: Int) -> [String] {
+        self.lines.compactMap { $0.value.count > count ? $0.key : nil }
+    }
+
     /// When the one came that has waited longest.
     func firstCame(for runbook: String) -> Instant? {
         self.lines[runbook]?.first?.accepted.at
@@ -102,17 +106,12 @@ struct AlertQueue: Hashable, Sendable {
     }
 
     /// Takes out what is over.
-    mutating func remove(subjects: Set<String>) -> [Waiting] {
-        var removed: [Waiting] = []
-        for (runbook, line) in self.lines.sorted(by: { $0.key < $1.key }) {
-            let over = line.filter { subjects.contains($0.subject) }
-            guard !over.isEmpty else {
-                continue
+    mutating func remove(endedBy alerts: [Alert]) -> [Waiting] {
+        let ends = Dictionary(grouping: alerts, by: \.subject)
+        return self.lines.keys.sorted().flatMap { runbook in
+            self.remove(for: runbook) { waiting in
+                ends[waiting.subject]?.contains { $0.ends(whatBegan: waiting.accepted.alert.began) } ?? false
             }
-            removed += over
-            let rest = line.filter { !subjects.contains($0.subject) }
-            self.lines[runbook] = rest.isEmpty ? nil : rest
         }
-        return removed
     }
 }

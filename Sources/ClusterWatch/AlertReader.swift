@@ -21,7 +21,9 @@ package enum AlertReader {
     package static let labelBytes = 4_096
 
     /// The alerts of a message of Alertmanager's webhook, version 4.
-    package static func alertmanager(_ body: [UInt8]) throws(Refusal) -> [Alert] {
+    ///
+    /// One that cannot be read is given to `skip`; without that the whole message is refused for it.
+    package static func alertmanager(_ body: [UInt8], skip: ((Refusal) -> Void)? = nil) throws(Refusal) -> [Alert] {
         let message = try self.object(body)
         guard message["version"]?.stringValue == "4" else {
             throw Refusal("this is no message of Alertmanager's webhook, version 4: 'version' is not \"4\"")
@@ -34,7 +36,12 @@ package enum AlertReader {
         }
         var result: [Alert] = []
         for (index, alert) in alerts.enumerated() {
-            result.append(try self.alert(alert, "alerts[\(index)]"))
+            do throws(Refusal) {
+                result.append(try self.alert(alert, "alerts[\(index)]"))
+            } catch {
+                guard let skip else { throw error }
+                skip(error)
+            }
         }
         return result
     }
@@ -64,7 +71,9 @@ package enum AlertReader {
         guard began.utf8.count <= 64 else {
             throw Refusal("\(place): 'startsAt' is no moment")
         }
-        return Alert(kind: .alert, name: name, labels: labels, isFiring: isFiring, began: began)
+        var read = Alert(kind: .alert, name: name, labels: labels, isFiring: isFiring, began: began)
+        read.ended = isFiring ? "" : String(alert["endsAt"]?.stringValue?.prefix(64) ?? "")
+        return read
     }
 
     /// What was posted to a webhook of ours: every text, number and truth value at the top is a label.
@@ -81,6 +90,8 @@ package enum AlertReader {
             case .string(let text): labels[member.name] = text
             case .int(let number): labels[member.name] = "\(number)"
             case .bool(let value): labels[member.name] = "\(value)"
+            case .double(let number) where number.magnitude >= Double(Int64.max):
+                throw Refusal("the number '\(member.name.prefix(60))' would lose digits; send it in quotes")
             case .double(let number): labels[member.name] = "\(number)"
             case .null, .array, .object: break
             }

@@ -18,6 +18,26 @@ struct FlapWatch: Hashable, Sendable {
         self.flapping.formIntersection(nodes)
     }
 
+    /// What the next watch has to know: when the nodes changed that flap, as far as there is room for them.
+    var memory: [String: ConditionMemory] {
+        self.flapping.sorted().prefix(Self.memoryLimit).reduce(into: [:]) { memory, node in
+            memory[Self.key(node)] = ConditionMemory(since: self.changes[node]?.last)
+        }
+    }
+
+    mutating func inherit(_ memory: [String: ConditionMemory], of nodes: [NodeName]) {
+        for node in nodes {
+            if let last = memory[Self.key(node)]?.since {
+                self.changes[node] = [last]
+                self.flapping.insert(node)
+            }
+        }
+    }
+
+    private static let memoryLimit = 200
+
+    private static func key(_ node: NodeName) -> String { "flaps: \(node)" }
+
     /// Its health is another one; says whether that makes it one that flaps.
     mutating func changed(_ node: NodeName, at moment: Instant, _ settings: WatchSettings) -> Bool {
         var times = (self.changes[node] ?? []).filter { moment.elapsed(since: $0) < settings.flapWindow }

@@ -77,21 +77,33 @@ struct GuardRails {
         watched > 1 && health.count(.unknown) * 2 > watched
     }
 
+    /// The same in words, if it is so.
+    static func blindness(_ health: HealthModel, of watched: Int) -> String? {
+        self.isBlind(health, of: watched)
+            ? "\(health.count(.unknown)) of \(watched) nodes cannot be seen; the trouble may be our own connection"
+            : nil
+    }
+
+    /// What holds back everything of a runbook, whatever has run.
+    private func standstill(of runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
+        if let text = self.freeze?.text ?? Self.blindness(self.health, of: self.watched) {
+            return .hold(because: text, until: nil)
+        }
+        return self.maintenance.hold(runbook.name, at: moment).map { .hold(because: $0, until: $1) }
+    }
+
+    /// Why a run that people agree to must not begin now: they may have been asked long ago.
+    func obstacle(to runbook: WatchedRunbook, at moment: Instant) -> String? {
+        let verdict =
+            self.standstill(of: runbook, at: moment) ?? self.holdForPlace(at: moment)
+            ?? self.verdict(on: runbook, after: [])
+        return if case .hold(let why, _, _) = verdict { why } else { nil }
+    }
+
     func verdict(on runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict {
-        if let freeze = self.freeze {
-            return .hold(because: freeze.text, until: nil)
-        }
-        if Self.isBlind(self.health, of: self.watched) {
-            return .hold(
-                because:
-                    "\(self.health.count(.unknown)) of \(self.watched) nodes cannot be seen; the trouble may be our own connection",
-                until: nil
-            )
-        }
-        if let (text, until) = self.maintenance.hold(runbook.name, at: moment) {
-            return .hold(because: text, until: until)
-        }
-        if let hold = self.holdForOtherRuns(runbook, cause) {
+        if let hold = self.standstill(of: runbook, at: moment) ?? self.holdForOtherRuns(runbook, cause)
+            ?? self.holdForPlace(at: moment)
+        {
             return hold
         }
         let lately = self.lately(runbook, cause, at: moment)
@@ -102,7 +114,7 @@ struct GuardRails {
                     + "what keeps coming back needs a person"
             )
         }
-        if let hold = self.holdForPauses(runbook, cause, at: moment) {
+        if let hold = self.holdForFailures(runbook, at: moment) ?? self.holdForPauses(runbook, cause, at: moment) {
             return hold
         }
         let load = self.settings.load?.judge(self.load, staleAfter: self.settings.staleAfter, at: moment) ?? .calm
@@ -127,12 +139,37 @@ struct GuardRails {
         if cause.subject == nil, self.isStarting(runbook.name) {
             return .hold(because: "a run of it is about to begin", until: nil)
         }
-        if let hold = self.holdForLocks(runbook) {
-            return hold
+        return self.holdForLocks(runbook)
+    }
+
+    /// The breaker: what has failed again and again will fail on the next node, too.
+    func holdForFailures(_ runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
+        let (name, most, window) = (runbook.name, self.settings.failuresBeforeHolding, self.settings.brakeWindow)
+        var failed: [KnownRun] = []
+        for place in self.runs.indices.reversed()
+        where self.runs[place].ended != nil && self.runs[place].runbook == name {
+            let run = self.runs[place]
+            guard run.outcome != .succeeded, moment < run.last + window, failed.count < most else {
+                break
+            }
+            failed += run.outcome == .cancelled || run.outcome == .notNeeded ? [] : [run]
         }
+        guard failed.count == most, let first = failed.map(\.last).min() else {
+            return nil
+        }
+        return .hold(
+            because:
+                "\(most.counted("run")) of it in a row did not heal (\(Self.list(failed.reversed()))); it goes on when one by hand "
+                + "has succeeded, or in \((first + window).elapsed(since: moment).rounded)",
+            until: first + window
+        )
+    }
+
+    private func holdForPlace(at moment: Instant) -> Verdict? {
         // Those that nobody asked for, which the limits are about.
         let busy = self.places { place in
-            self.runs[place].ended == nil && self.runs[place].person == nil && !self.runs[place].isWaiting
+            self.runs[place].ended == nil && self.runs[place].person == nil
+                && (!self.runs[place].isWaiting || self.runs[place].placeKeptUntil.map { moment < $0 } ?? false)
         }
         let count = busy.count + self.starting.count
         guard count >= self.settings.concurrentRuns else {

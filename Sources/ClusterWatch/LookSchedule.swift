@@ -33,6 +33,8 @@ struct LookSchedule: Hashable, Sendable {
     /// Which looks are under way, by their numbers.
     private var isUnderWay: [Bool]
     private var underWay = 0
+    /// The looks that are made out of their turn; nothing as long as nobody was in a hurry.
+    private var hurried: [Int]?
 
     init(_ inventory: Inventory, _ settings: WatchSettings) {
         var looks: [Look] = []
@@ -86,6 +88,12 @@ struct LookSchedule: Hashable, Sendable {
         }
     }
 
+    /// Has the nodes of which nothing is known looked at at once, and once; their turns stay as they are.
+    mutating func hurry(_ health: HealthModel) {
+        self.hurried =
+            self.hurried ?? self.looks.indices.reversed().filter { health.health(of: self.looks[$0].node) == nil }
+    }
+
     /// The lane whose turn comes first.
     private var nextLane: Int? {
         var found: (index: Int, at: Instant)?
@@ -133,7 +141,7 @@ struct LookSchedule: Hashable, Sendable {
             }
         }
         while self.underWay < self.width, let index = self.nextLane,
-            let number = self.lanes[index].next(at: moment)
+            let number = self.lanes[index].next(at: moment) ?? self.hurried?.popLast()
         {
             if !self.isUnderWay[number] {
                 self.isUnderWay[number] = true

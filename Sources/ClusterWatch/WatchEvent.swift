@@ -210,6 +210,8 @@ package struct KnownRun: Hashable, Sendable {
     package var isTakenUp = false
     /// Whether it was told that what it was started for is over.
     var wasTold = false
+    /// People are agreeing that it begins: until then it has a place, although it still waits.
+    var placeKeptUntil: Instant?
 
     package init(run: RunID, runbook: String, began: Instant, ended: Instant? = nil, outcome: RunOutcome? = nil) {
         self.run = run

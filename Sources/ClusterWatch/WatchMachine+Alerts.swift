@@ -95,7 +95,7 @@ extension WatchMachine {
     /// What was not begun need not be; whoever is at work is told.
     mutating func resolve(_ alerts: [Alert]) {
         let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
-        for waiting in self.alerts.remove(subjects: Set(subjects.keys)) {
+        for waiting in self.alerts.remove(endedBy: alerts) {
             let text = waiting.accepted.alert.text
             let reason = "\(text) is over before anything was begun for it"
             self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
@@ -128,6 +128,9 @@ extension WatchMachine {
                 }
             )
         }
+        guard self.getsAcquainted() else {
+            return true
+        }
         let busy = Set(
             self.runs.filter { $0.runbook == name && $0.ended == nil }.compactMap(\.subject)
                 + self.starting.keys.filter { $0.runbook == name }.compactMap(\.subject)
@@ -136,7 +139,9 @@ extension WatchMachine {
         var place = 0
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
             let cause = GuardRails.Cause(waiting.trigger, subject: waiting.concern)
-            let verdict = self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
+            let verdict =
+                self.holdForFlaps(waiting)
+                ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
             if case .hold(let why, let until, let onlySubject) = verdict {
                 self.hold(waiting, because: why, until: until)
                 guard onlySubject else {
@@ -151,10 +156,52 @@ extension WatchMachine {
             place = index
             if self.follow(verdict, waiting), let concern = waiting.concern {
                 taken.insert(concern)
+                place = self.answerTwins(of: waiting) ? 0 : place
             }
         }
         self.alertHoldUntil[name] = self.alerts.wakeAt(for: name, after: self.now)
         return !self.alerts.isEmpty(for: name)
+    }
+
+    /// What gives its runbook a node that flaps waits until that is steady; a node is named by its name or its host, with a port or without.
+    private func holdForFlaps(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
+        guard !self.flaps.flapping.isEmpty else {
+            return nil
+        }
+        let values = waiting.trigger.parameters.compactMap { waiting.accepted.alert.label($0.value) }
+        let names = Set(values + values.map { String($0.prefix { $0 != ":" }) })
+        let node = self.flaps.flapping.filter {
+            names.contains($0.text) || self.inventory[$0].map { names.contains($0.host) } ?? false
+        }.min()
+        return node.flatMap { self.flaps.text($0, self.settings) }.map {
+            .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
+        }
+    }
+
+    /// One run answers all alerts in line that differ only in labels which its runbook does not read; says whether there were any.
+    private mutating func answerTwins(of first: AlertQueue.Waiting) -> Bool {
+        let twins = self.alerts.remove(for: first.accepted.runbook) {
+            $0.concern == first.concern && $0.subject != first.subject && $0.trigger == first.trigger
+                && $0.trigger.kind == .alert
+        }
+        if !twins.isEmpty {
+            self.effects.append(
+                .answer(twins.map(\.accepted.number), "the run for \(first.accepted.alert.text) is for it, too")
+            )
+        }
+        return !twins.isEmpty
+    }
+
+    /// How often the alerts came that must come several times.
+    func alertCounts(of runbook: String) -> [String] {
+        (self.runbooks.first { $0.name == runbook }?.plan.alerts ?? []).enumerated().compactMap { place, trigger in
+            self.comings[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
+        }
+    }
+
+    /// The runbooks for which so many alerts wait that they must leave some room to others.
+    package var crowdedRunbooks: [String] {
+        self.alerts.runbooks(withMoreThan: WatchSettings.alertReserve / 10)
     }
 
     private func position(of runbook: String) -> Int {

@@ -3,7 +3,7 @@
 
 import RunCore
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// What becomes of the runs that were asked for.
 extension WatchMachine {
@@ -59,11 +59,41 @@ extension WatchMachine {
         self.effects.append(.carryOut(run))
     }
 
+    /// People are agreeing that a run begins: says why it must not yet, or keeps a place for it.
+    package mutating func admit(_ run: RunID) -> String? {
+        let name = self.runs.last { $0.run == run }?.runbook
+        guard let runbook = self.runbooks.first(where: { $0.name == name }) else {
+            return nil
+        }
+        guard self.getsAcquainted() else {
+            return "the daemon is taking its first look at the cluster"
+        }
+        self.update(run) { ($0.isWaiting, $0.placeKeptUntil) = (true, nil) }
+        if let obstacle = self.guardRails.obstacle(to: runbook, at: self.now) {
+            return obstacle
+        }
+        let end = self.now + Self.placeKeeping
+        self.update(run) { $0.placeKeptUntil = end }
+        return nil
+    }
+
+    /// Far longer than it takes to write a vote down.
+    private static let placeKeeping = Milliseconds.seconds(5)
+
+    /// Why our own connection is suspect, if it is.
+    package var blindness: String? {
+        GuardRails.blindness(self.health, of: self.schedule.nodes.count)
+    }
+
     /// A run that began in an earlier life for the same condition, which has held ever since as far as anybody saw.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         self.runs.first { run in
-            run.runbook == runbook && run.isForCondition && run.isTakenUp && !run.wasTold
-                && run.subject == firing.subject && (run.ended.map { firing.since <= $0 } ?? true)
+            guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
+                return false
+            }
+            return run.isTakenUp
+                ? run.ended.map { firing.since <= $0 } ?? true
+                : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.began
         }?.run
     }
 
@@ -83,6 +113,12 @@ extension WatchMachine {
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
+        }
+        if outcome != .succeeded, outcome != .notNeeded,
+            let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
+            case .hold(let why, _, _)? = self.guardRails.holdForFailures(runbook, at: now)
+        {
+            self.tell(.critical, known.runbook, "'\(known.runbook)' does not start by itself for now: \(why).")
         }
         // By then every node has been looked at often enough to change one's mind.
         let looks = max(self.settings.downAfter, self.settings.upAfter) + 1

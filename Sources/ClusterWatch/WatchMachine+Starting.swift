@@ -83,7 +83,7 @@ extension WatchMachine {
                 self.settings.askFrom,
                 for: self.settings.askFor,
                 telling: self.settings.channels,
-                because: "May '\(plan.title)' start? \(reason). \(self.troubles(of: runbook))Asked because of \(why)."
+                because: "May '\(plan.title)' start? \(reason). \(self.troubles(of: runbook))Why you are asked: \(why)."
             )
         }
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(

@@ -38,7 +38,7 @@ package struct WatchMachine: Hashable, Sendable {
         didSet { self.decided = self.runbooks.map { self.decisions[$0.name]?.kind } }
     }
     /// Their kinds, by the places of the runbooks: each look asks.
-    private var decided: [Decision.Kind?]
+    private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
     /// When people were last told of a runbook that it waits, or that nobody can tell whether it must start.
     var tellings = Tellings()
@@ -53,6 +53,7 @@ package struct WatchMachine: Hashable, Sendable {
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
     private var load: LoadReading?
+    private(set) var began = Instant(milliseconds: 0)
     /// When people were last told what a runbook that only observes could do.
     var plannedAt: [String: Instant] = [:]
     var wasBlind = false
@@ -190,11 +191,12 @@ package struct WatchMachine: Hashable, Sendable {
 
     /// What is known of conditions, for the next watch: a failure does not begin anew because we do.
     package var memory: [String: ConditionMemory] {
-        self.runbooks.reduce(into: [:]) { $0.merge($1.memory) { first, _ in first } }
+        self.runbooks.reduce(into: self.flaps.memory) { $0.merge($1.memory) { first, _ in first } }
     }
 
     /// Goes on with what an earlier watch left; what it saw hold has held ever since only if it ended a moment ago.
     package mutating func inherit(_ memory: [String: ConditionMemory], at moment: Instant) {
+        self.flaps.inherit(memory, of: self.schedule.nodes)
         let isRecent = self.watchedUntil.map { moment.elapsed(since: $0) <= self.settings.staleAfter + Self.markPause }
         let end = isRecent ?? false ? moment + self.settings.staleAfter : nil
         for index in self.runbooks.indices {
@@ -238,6 +240,7 @@ package struct WatchMachine: Hashable, Sendable {
         self.now = max(self.now, event.moment)
         switch event {
         case .began:
+            self.began = self.now
             self.schedule.begin(at: self.now)
             self.timetable.begin(at: self.now, watchedUntil: self.watchedUntil)
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
@@ -253,6 +256,7 @@ package struct WatchMachine: Hashable, Sendable {
         case .runWaits(let run, let isWaiting, _):
             self.update(run) { known in
                 known.isWaiting = isWaiting
+                known.placeKeptUntil = nil
                 known.isAsked = known.isAsked && isWaiting
             }
         case .runEnded(let run, let outcome, _): self.runEnded(run, outcome)
@@ -330,12 +334,14 @@ package struct WatchMachine: Hashable, Sendable {
         }
     }
 
-    /// When the times of a runbook come next, what was missed, and which of its nodes flap; nothing when there is none of that.
+    /// When the times of a runbook come next, what was missed, which of its nodes flap, and how often its alerts came; nothing when there is none of that.
     package func outlook(of runbook: String) -> String? {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
         let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
             .compactMap { self.flaps.text($0, self.settings) }
-        let texts = [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
+        let texts =
+            [self.timetable.outlook(of: runbook, at: self.now)].compactMap { $0 } + flaps
+            + self.alertCounts(of: runbook)
         return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }
 
@@ -417,67 +423,12 @@ package struct WatchMachine: Hashable, Sendable {
         )
     }
 
-    // MARK: Deciding
-
-    private mutating func judge() {
-        guard !self.runbooks.indices.allSatisfy({ self.isIdleAsBefore($0) }) else {
-            return
+    /// Whether the guard rails have what they go by, which they have not right after a start; what they lack is asked for at once.
+    mutating func getsAcquainted() -> Bool {
+        guard self.hasSeenAll else {
+            self.schedule.hurry(self.health)
+            return false
         }
-        let order = self.startOrder
-        for place in self.runbooks.indices {
-            let index = order?[place] ?? place
-            guard !self.isIdleAsBefore(index) else {
-                continue
-            }
-            let hasAlerts = self.judgeAlerts(index)
-            let runbook = self.runbooks[index]
-            guard !runbook.fired.isEmpty else {
-                self.holdUntil[runbook.name] = nil
-                if !hasAlerts {
-                    self.idle(runbook)
-                }
-                continue
-            }
-            if !self.starting.keys.contains(where: { $0.runbook == runbook.name }) {
-                self.judgeFirings(index)
-            }
-        }
-    }
-
-    /// Whether nothing asks for the runbook, which was said before: so it is nearly always, after each of a hundred looks a second.
-    private func isIdleAsBefore(_ index: Int) -> Bool {
-        self.alerts.isEmpty && self.holdUntil.isEmpty && self.alertHoldUntil.isEmpty
-            && self.runbooks[index].fired.isEmpty
-            && self.decided[index] == self.runbooks[index].idleKind
-    }
-
-    /// A word that a person may still want to read is not written over with 'nothing asks for it'.
-    private mutating func idle(_ runbook: WatchedRunbook) {
-        // Before the first round there is nothing to say yet.
-        guard self.decisions[runbook.name] != nil || self.health.seen == self.schedule.nodes.count else {
-            return
-        }
-        let kind = runbook.idleKind
-        let last = self.decisions[runbook.name]?.kind
-        guard kind != last else {
-            return
-        }
-        switch last {
-        case .started, .refused, .observed:
-            guard kind != .quiet, runbook.holding.isEmpty else {
-                return
-            }
-        case .quiet, .unknown, .holding, .held, nil: break
-        }
-        self.decide(runbook.idleDecision(at: self.now))
-    }
-
-    /// Takes note of a decision; what is only said with other numbers is no news.
-    mutating func decide(_ decision: Decision) {
-        let last = self.decisions.updateValue(decision, forKey: decision.runbook)
-        self.history.add(decision)
-        if last?.kind != decision.kind || decision.kind == .started {
-            self.effects.append(.decided(decision))
-        }
+        return self.settings.load == nil || self.load != nil || self.began + self.settings.staleAfter <= self.now
     }
 }

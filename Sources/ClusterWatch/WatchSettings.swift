@@ -43,6 +43,8 @@ package struct WatchSettings: Hashable, Sendable {
     package var startsBeforeAsking = 1
     /// So many, and none begins any more until the window has passed.
     package var startsBeforeRefusing = 2
+    /// So many runs in a row that did not heal, whatever each was about, and the next waits.
+    package var failuresBeforeHolding = 3
 
     // A node whose health changes more often than this within the window counts as unknown until it is steady.
     package var flapChanges = 5
@@ -68,6 +70,8 @@ package struct WatchSettings: Hashable, Sendable {
     package static let limitCeiling = 1_000
     /// Alerts that wait to be acted upon; whoever sends more is told to come again.
     package static let alertLimit = 10_000
+    /// So many more may wait for runbooks that have few.
+    package static let alertReserve = 1_000
 
     /// Messages within ``tellWindow``; what is more is counted, and said with the next one.
     package static let tellLimit = 20

@@ -34,6 +34,20 @@ package struct AlertRow: Hashable, Sendable {
     }
 }
 
+/// Word that something is over.
+package struct AlertEnd: Sendable {
+    let subject: String
+    /// What counts as taken before from now on.
+    let known: [AlertRow]
+    let ends: @Sendable (_ began: String) -> Bool
+
+    package init(subject: String, known: [AlertRow] = [], ends: @escaping @Sendable (_ began: String) -> Bool) {
+        self.subject = subject
+        self.known = known
+        self.ends = ends
+    }
+}
+
 /// An alert as it was taken, with its place in the store.
 package struct StoredAlert: Hashable, Sendable {
     package var number: Int64
@@ -81,10 +95,13 @@ extension RunStore {
         try await self.writer().perform(.answerAlerts(numbers, answer))
     }
 
-    /// Answers whatever about these subjects has no answer.
-    package func resolveAlerts(_ subjects: [String], _ answer: String) async throws(StoreError) {
+    /// Answers what is over and has no answer.
+    package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) {
+        for row in ends.flatMap(\.known) {
+            try WorkCheck.check(row)
+        }
         try WorkCheck.check(setting: "answer", answer)
-        try await self.writer().perform(.resolveAlerts(subjects, answer))
+        try await self.writer().perform(.resolveAlerts(ends, answer))
     }
 
     /// Forgets alerts with an answer that came before a moment.
@@ -205,12 +222,12 @@ enum AlertInbox {
         }
     }
 
-    static func resolve(_ subjects: [String], _ answer: String, in database: Database) throws {
-        for subject in subjects {
-            try database.execute(
-                sql: "UPDATE alert SET answer = ? WHERE subject = ? AND answer IS NULL",
-                arguments: [answer, subject]
-            )
+    static func resolve(_ ends: [AlertEnd], _ answer: String, in database: Database) throws {
+        for end in ends {
+            _ = try self.take(end.known, in: database)
+            let sql = "SELECT number, began FROM alert WHERE subject = ? AND answer IS NULL"
+            let open = try Row.fetchAll(database, sql: sql, arguments: [end.subject])
+            try self.answer(open.filter { end.ends($0[1]) }.map { $0[0] }, answer, in: database)
         }
     }
 

@@ -124,6 +124,7 @@ extension ConfigurationReader {
         let range = 1...WatchSettings.limitCeiling
         settings.startsBeforeAsking = reader.int("ask_after", in: range)?.value ?? settings.startsBeforeAsking
         settings.startsBeforeRefusing = reader.int("refuse_after", in: range)?.value ?? settings.startsBeforeRefusing
+        settings.failuresBeforeHolding = reader.int("failures", in: range)?.value ?? settings.failuresBeforeHolding
         settings.brakeWindow = self.span("within", least: .seconds(1), &reader)?.value ?? settings.brakeWindow
     }
 

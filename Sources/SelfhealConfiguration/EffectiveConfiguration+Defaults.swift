@@ -23,6 +23,7 @@ extension EffectiveConfiguration {
             (["watch", "limit", "within"], seconds(watch.limitWindow)),
             (["watch", "brake", "ask_after"], number(watch.startsBeforeAsking)),
             (["watch", "brake", "refuse_after"], number(watch.startsBeforeRefusing)),
+            (["watch", "brake", "failures"], number(watch.failuresBeforeHolding)),
             (["watch", "brake", "within"], seconds(watch.brakeWindow)),
             (["watch", "flap", "changes"], number(watch.flapChanges)),
             (["watch", "flap", "within"], seconds(watch.flapWindow)),

@@ -14,6 +14,9 @@ final class Pulse: Sendable {
         /// When the last round of looks was completed.
         var lastRound: Instant?
         var waitingAlerts = 0
+        var crowdedRunbooks: [String] = []
+        /// Why our own connection is suspect, if it is.
+        var blindness: String?
         /// Alerts that are on their way from the door to the watch.
         var arriving = 0
         /// Until when every time that came was handled, and how many are on their way to the store.
@@ -41,13 +44,15 @@ final class Pulse: Sendable {
         self.reading.withLock { body(&$0) }
     }
 
-    /// Makes room for so many alerts, if there is room.
-    func admit(_ count: Int, limit: Int) -> Bool {
+    /// Makes room for an alert for each of these runbooks, if there is room.
+    func admit(_ runbooks: [String]) -> Bool {
         self.reading.withLock { reading in
-            guard reading.waitingAlerts + reading.arriving + count <= limit else {
+            let isCrowded = runbooks.contains(where: reading.crowdedRunbooks.contains)
+            let limit = WatchSettings.alertLimit + (isCrowded ? 0 : WatchSettings.alertReserve)
+            guard runbooks.isEmpty || reading.waitingAlerts + reading.arriving + runbooks.count <= limit else {
                 return false
             }
-            reading.arriving += count
+            reading.arriving += runbooks.count
             return true
         }
     }

@@ -124,7 +124,16 @@ struct ServiceDesk: Sendable {
             return self.refused(refusal)
         }
         do throws(AlertReader.Refusal) {
-            return await self.take(try AlertReader.alertmanager(request.body))
+            // What is refused is not sent again, so the alerts beside it are taken.
+            var refusal: AlertReader.Refusal?
+            let alerts = try AlertReader.alertmanager(request.body) { refusal = refusal ?? $0 }
+            let answer = await self.take(alerts)
+            guard let refusal, answer.status == 200 else {
+                return answer
+            }
+            return self.refused(
+                HTTPAnswer(400, refusal.message + (alerts.isEmpty ? "\n" : "; those that can be read are taken\n"))
+            )
         } catch {
             return self.refused(HTTPAnswer(400, error.message + "\n"))
         }
@@ -211,7 +220,7 @@ struct ServiceDesk: Sendable {
         guard wanted.count <= AlertReader.alertLimit else {
             return self.refused(HTTPAnswer(413, "that asks for \(wanted.count) runs; send less at once\n"))
         }
-        guard self.pulse.admit(wanted.count, limit: WatchSettings.alertLimit) else {
+        guard self.pulse.admit(wanted.map(\.runbook)) else {
             self.metrics.alerts(.refused, firing.count)
             return HTTPAnswer(
                 503,
@@ -233,7 +242,9 @@ struct ServiceDesk: Sendable {
                     }
                 }
             if !over.isEmpty {
-                try await self.engine.resolve(over)
+                try await self.engine.resolve(over) { alert in
+                    self.runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
+                }
             }
             let unwatched = self.count(firing, over, wanted.count, taken.count)
             if !over.isEmpty {

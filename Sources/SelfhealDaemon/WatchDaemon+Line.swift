@@ -23,6 +23,15 @@ extension WatchDaemon {
                         asker.resume(returning: nil)
                     }
                 },
+                admit: { run in
+                    await withCheckedContinuation { asker in
+                        if case .enqueued = inbox.yield(.admit(run, asker)) {
+                            return
+                        }
+                        asker.resume(returning: "the daemon is ending")
+                    }
+                },
+                blindness: { [pulse = self.pulse] in pulse.now.blindness },
                 changed: { freeze, person in
                     let event = freeze.map { WatchEvent.froze($0, at: clock.now) } ?? .thawed(by: person, at: clock.now)
                     inbox.yield(.event(event))

@@ -93,6 +93,8 @@ package struct WatchDaemon: Sendable {
     enum Input: Sendable {
         case event(WatchEvent)
         case why(String?, CheckedContinuation<String?, Never>)
+        /// People agree that a run begins; the answer is what stands in its way.
+        case admit(RunID, CheckedContinuation<String?, Never>)
         /// A person wants this run.
         case hand(HandedRun)
         case reload(SelfhealConfiguration, [Runbook])
@@ -210,6 +212,7 @@ package struct WatchDaemon: Sendable {
                         self.follow(effect, eyes, &work)
                     }
                     alarm.set(machine.wakeAt)
+                case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
                 }
             }
@@ -323,6 +326,8 @@ package struct WatchDaemon: Sendable {
         self.pulse.update { reading in
             reading.handled = now
             reading.waitingAlerts = machine.waitingAlerts
+            reading.crowdedRunbooks = machine.crowdedRunbooks
+            reading.blindness = machine.blindness
             reading.hasSeenAll = machine.hasSeenAll
             reading.timesHandled = machine.now
             reading.lastRound = machine.lastRound

@@ -87,8 +87,17 @@ extension Engine {
         try await self.store.answerAlerts(alerts, text)
     }
 
-    package func resolve(_ alerts: [Alert]) async throws {
-        try await self.store.resolveAlerts(alerts.map(\.subject), "over before anything was begun for it")
+    /// Answers what these alerts end; should word of their beginning come after this, the runbooks that it asks for know it already.
+    package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws {
+        let now = self.clock.now.milliseconds
+        let ends = alerts.map { alert in
+            let names = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert) : []
+            let known = names.map {
+                AlertRow(runbook: $0, subject: alert.subject, began: alert.began, at: now, body: "{}")
+            }
+            return AlertEnd(subject: alert.subject, known: known) { alert.ends(whatBegan: $0) }
+        }
+        try await self.store.resolveAlerts(ends, "over before anything was begun for it")
     }
 
     /// Takes one step in forgetting old runs, as the configuration says; says which are gone, and whether there is more to do.

@@ -325,18 +325,22 @@ package final class Engine: Sendable {
             partitionsKept: { [eyes = self.eyes] in await eyes.partitionsKept(by: $0, in: binding.inventory) },
             panicThreshold: binding.isUnattended ? watch.panicThreshold : nil
         )
+        let standstill = Standstill(
+            store: self.store,
+            blindness: binding.isUnattended ? self.watch.withLock { $0?.blindness } : nil
+        )
         let driver = RunDriver(
             binding: binding,
             world: RunDriver.World(
                 log: CrashSeam.around(log),
-                commands: FreezableCommands(base: careful, store: self.store),
+                commands: FreezableCommands(base: careful, standstill: standstill),
                 requests: FreezableRequests(
                     base: LimitedRequests(
                         base: CurlRequestRunner(transfer: self.transfer),
                         touched: touched,
                         clock: self.clock
                     ),
-                    store: self.store
+                    standstill: standstill
                 ),
                 probes: self.probes,
                 messenger: self.messenger,
@@ -377,7 +381,7 @@ package final class Engine: Sendable {
         guard let handle = self.handle(of: run) else {
             return StoredRun(id: run, store: self.store)
         }
-        return DrivenRun(handle: handle, locks: self.locks)
+        return DrivenRun(handle: handle, locks: self.locks, watch: self.watch.withLock { $0 })
     }
 
     // MARK: Operators
@@ -427,6 +431,7 @@ extension Engine.Settings {
 private struct DrivenRun: ReachableRun {
     let handle: RunDriver.Handle
     let locks: LockKeeper
+    let watch: AttachedWatch?
 
     var id: RunID {
         self.handle.run
@@ -444,7 +449,10 @@ private struct DrivenRun: ReachableRun {
     }
 
     func prepareToBegin() async throws -> String? {
-        try await self.locks.begin(self.id)
+        if let obstacle = await self.watch?.admit(self.id) {
+            return obstacle
+        }
+        return try await self.locks.begin(self.id)
     }
 }
 

@@ -27,6 +27,10 @@ package enum WatchRequest: Hashable, Sendable, Codable {
 package struct AttachedWatch: Sendable {
     /// Says why runbooks did or did not start; nothing for a runbook that is not watched.
     let explain: @Sendable (_ runbook: String?) async -> String?
+    /// Says why a run must not begin although people agree, if it must not.
+    let admit: @Sendable (RunID) async -> String?
+    /// Says why our own connection is suspect, if it is.
+    let blindness: @Sendable () -> String?
     /// Hears of a freeze, or of its end, once that is durable.
     let changed: @Sendable (Freeze?, PersonName) -> Void
     /// Whether this very plan is one that may start by itself.
@@ -37,12 +41,16 @@ package struct AttachedWatch: Sendable {
 
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,
+        admit: @escaping @Sendable (RunID) async -> String?,
+        blindness: @escaping @Sendable () -> String?,
         changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
         watches: @escaping @Sendable (Plan) -> Bool,
         nextRun: @escaping @Sendable () -> RunID,
         carryOut: @escaping @Sendable (HandedRun) -> Bool
     ) {
         self.explain = explain
+        self.admit = admit
+        self.blindness = blindness
         self.changed = changed
         self.watches = watches
         self.nextRun = nextRun
@@ -231,19 +239,19 @@ extension Engine {
     }
 }
 
-/// Sends nothing that changes the world while somebody holds a freeze.
+/// Sends nothing that changes the world during a ``Standstill``.
 ///
 /// What only reads is sent, and what runs already is not stopped.
 struct FreezableCommands: CommandRunner {
     let base: any CommandRunner
-    let store: RunStore
+    let standstill: Standstill
 
     func run(
         _ act: Act,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
-        if let reason = await self.store.refusal(of: act) {
+        if let reason = await self.standstill.refusal(of: act) {
             return CommandReport(.notSent(reason: reason))
         }
         return await self.base.run(act, on: node, onOutput: onOutput)
@@ -261,10 +269,10 @@ struct FreezableCommands: CommandRunner {
 /// The same for requests over HTTP.
 struct FreezableRequests: RequestRunner {
     let base: any RequestRunner
-    let store: RunStore
+    let standstill: Standstill
 
     func send(_ act: Act) async -> CommandReport {
-        if let reason = await self.store.refusal(of: act) {
+        if let reason = await self.standstill.refusal(of: act) {
             return CommandReport(.notSent(reason: reason))
         }
         return await self.base.send(act)
@@ -272,7 +280,7 @@ struct FreezableRequests: RequestRunner {
 
     /// Leaves in doubt what could only be found out by sending it again.
     func inquire(_ act: Act) async -> CommandReport {
-        if act.repeating != .never, let reason = await self.store.refusal(of: act) {
+        if act.repeating != .never, let reason = await self.standstill.refusal(of: act) {
             return CommandReport(
                 .inDoubt(reason: "it was being sent when the engine ended, and is not sent again: \(reason)")
             )
@@ -285,15 +293,20 @@ struct FreezableRequests: RequestRunner {
     }
 }
 
-extension RunStore {
+/// What keeps a run from changing anything at all.
+struct Standstill: Sendable {
+    let store: RunStore
+    /// Says why our own connection is suspect; nothing where people answer for the run.
+    let blindness: (@Sendable () -> String?)?
+
     /// Why an act must not be sent now, if it must not; a freeze that cannot be read holds.
     fileprivate func refusal(of act: Act) async -> String? {
         guard act.effectClass.changesTheWorld else {
             return nil
         }
         do {
-            let freeze = try await FreezeDesk.freeze(in: self)
-            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" }
+            let freeze = try await FreezeDesk.freeze(in: self.store)
+            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" } ?? self.blindness?()
         } catch {
             return "whether there is a freeze cannot be read: \(error)"
         }

@@ -144,19 +144,8 @@ import Testing
     }
 
     @Test func `what an earlier life left waiting starts in the next`() throws {
-        let plan = try Self.plan()
-        let inventory = Watching.inventory(nodes: 3)
-        let settings = Watching.settings()
-        var machine = WatchMachine(
-            settings: settings,
-            inventory: inventory,
-            runbooks: [WatchedRunbook(plan: plan, parameters: [:], inventory: inventory, settings: settings)],
-            alerts: [Self.accepted(4, Self.alert("k1"))]
-        )
-        let launches = machine.handle(.began(at: Instant(milliseconds: 0))).compactMap { effect in
-            if case .start(let launch) = effect { launch.alert?.number } else { nil }
-        }
-        #expect(launches == [4])
+        let watching = Watching([try Self.plan()], alerts: [Self.accepted(4, Self.alert("k1"))])
+        #expect(watching.launches.map(\.alert?.number) == [4])
     }
 
     // Goal: what an alert has besides what its runbook reads makes it no other heal.
@@ -175,6 +164,7 @@ import Testing
         #expect(watching.launches.count == 2)
         #expect(watching.launches.last?.plan.states.first?.state.step.text == "may_it_start")
         watching.end(2)
+        watching.send(.alerted([Self.accepted(22, Self.alert("k7", besides: ["delivery": "22"]))], at: watching.now))
         watching.wait(.minutes(2))
         #expect(watching.launches.count == 2)
         #expect(watching.decision()?.kind == .refused)

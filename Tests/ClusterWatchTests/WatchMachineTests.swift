@@ -110,7 +110,7 @@ import Testing
             Issue.record("the first step asks nobody")
             return
         }
-        #expect(ask.message.text.contains("holds since 20s ago. Not serving: n1. Asked because of"))
+        #expect(ask.message.text.contains("holds since 20s ago. Not serving: n1. Why you are asked:"))
         #expect(watching.decision()?.reason.contains("people are asked first") == true)
     }
 

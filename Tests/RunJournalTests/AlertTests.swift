@@ -172,7 +172,10 @@ import Testing
         let store = try place.open()
         let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
         try await store.answerAlerts([numbers[0]], "refused")
-        try await store.resolveAlerts(["b"], "over")
+        try await store.resolveAlerts(
+            [AlertEnd(subject: "b") { _ in true }, AlertEnd(subject: "c") { _ in false }],
+            "over"
+        )
         #expect(try await store.waitingAlerts().map(\.row.subject) == ["c"])
         try await store.forgetAlerts(before: 2_000)
         // What waits is never forgotten; what was answered is new again.

@@ -64,7 +64,7 @@ import Testing
           panic_threshold: 40
           ask: { from: [role:sre], timeout: 30m }
           limit: { runs: 3, within: 1h }
-          brake: { ask_after: 2, refuse_after: 3, within: 1h }
+          brake: { ask_after: 2, refuse_after: 3, failures: 2, within: 1h }
           heartbeat: 1h
           maintenance: [{ cron: 0 3 * * *, lasts: 2h, timezone: Europe/Berlin }]
         http:

@@ -44,6 +44,25 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
+    @Test func `what comes after its own end starts nothing, and what stands beside rubbish does`() async throws {
+        let folder = try Service.folder()
+        let service = try await Service(folder)
+        _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"], status: "resolved"))
+        let mixed = Self.message(["a", "b"]).replacing("]}", with: ",{}]}")
+        #expect(try await RawClient.post(port: service.port, "/alertmanager", mixed).status == 400)
+        try await Self.wait(for: ["b"], in: folder)
+        try await service.stop()
+        #expect(Service.ledger(folder) == ["b"])
+        try FileManager.default.removeItem(atPath: folder)
+    }
+
+    @Test func `a runbook with a long line leaves room for the others`() {
+        let pulse = Pulse()
+        pulse.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (WatchSettings.alertLimit, ["loud"]) }
+        #expect(!pulse.admit(["loud"]))
+        #expect(pulse.admit(["quiet"]))
+    }
+
     // Goal: what was answered with 200 is acted upon by the next daemon, and not by both.
     // Method: write alerts down as the first one does before it answers, and nothing else: that is what a kill leaves at the worst moment.
     @Test func `what one daemon took, the next one acts upon, once`() async throws {

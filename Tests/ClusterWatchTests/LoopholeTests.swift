@@ -1,0 +1,129 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Ways around the guard rails: a restart, a late answer of people, another label.
+@Suite struct LoopholeTests {
+    private static func plan(_ autonomy: String = "automatic") throws -> Plan {
+        try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { node: { type: string } }
+            targets: { nodes: { role: node } }
+            triggers: [{ alert: Down, parameters: { node: instance } }]
+            autonomy: \(autonomy)
+            steps: [{ id: tell, notify: { channels: [oncall], message: "${{ parameters.node }}" } }]
+            """
+        )
+    }
+
+    private static func alert(
+        _ number: Int64,
+        about node: String? = nil,
+        job: String = "a",
+        began: String = ""
+    ) -> AcceptedAlert {
+        let labels = ["alertname": "Down", "instance": node ?? "n\(number)", "job": job]
+        let alert = Alert(kind: .alert, name: "Down", labels: labels, isFiring: true, began: began)
+        return AcceptedAlert(number: number, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
+    }
+
+    private static let freeze = Freeze(by: "ada", because: "change", since: Instant(milliseconds: 0))
+
+    @Test(arguments: [(["serving": Fact.bool(false)], "panic threshold"), (Watching.silence, "our own connection")])
+    func `what waited before a restart is judged by the cluster as it is`(facts: [String: Fact], reason: String) throws
+    {
+        let watching = Watching([try Self.plan()], alerts: [Self.alert(1)], answers: ["n2": facts, "n3": facts])
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains(reason) == true)
+    }
+
+    @Test func `three failures in a row hold the next node back, and lose nothing`() throws {
+        var watching = Watching([try Self.plan()], settings: Watching.settings { $0.concurrentRuns = 1 })
+        watching.send(.alerted((1...4).map { Self.alert($0) }, at: watching.now))
+        for run in 1...3 {
+            watching.end(run, .failed)
+        }
+        #expect(watching.launches.count == 3)
+        #expect(watching.told.contains { $0.contains("in a row did not heal") })
+        watching.wait(.minutes(61))
+        #expect(watching.launches.count == 4)
+    }
+
+    @Test func `a yes does not begin what has no place, is frozen or meets a mass failure`() throws {
+        var watching = Watching([try Self.plan("approve")], settings: Watching.settings { $0.concurrentRuns = 1 })
+        watching.send(.alerted([Self.alert(1), Self.alert(2)], at: watching.now))
+        for run in 1...2 {
+            watching.send(.runWaits(watching.run(run), true, at: watching.now))
+        }
+        var machine = watching.machine
+        #expect(machine.admit("run-1") == nil)
+        #expect(machine.admit("run-2")?.contains("no more than 1") == true)
+        _ = machine.handle(.froze(Self.freeze, at: watching.now))
+        #expect(machine.admit("run-1") == Self.freeze.text)
+        watching.answer(["serving": .bool(false)], from: "n1", "n2")
+        watching.wait(.minutes(1))
+        machine = watching.machine
+        #expect(machine.admit("run-1")?.contains("panic threshold") == true)
+    }
+
+    @Test(arguments: [("09:30", 1), ("10:30", 0)])
+    func `word that it is over says nothing of what began later`(end: String, left: Int) throws {
+        var watching = Watching(
+            [try Self.plan()],
+            alerts: [Self.alert(1, began: "2026-01-01T10:00:00Z")],
+            freeze: Self.freeze
+        )
+        let body = """
+            {"version": "4", "alerts": [{"status": "resolved", "labels": {"alertname": "Down", "instance": "n1", "job": "a"},
+             "startsAt": "2026-01-01T09:00:00Z", "endsAt": "2026-01-01T\(end):00Z"}]}
+            """
+        watching.send(.resolved(try AlertReader.alertmanager(Array(body.utf8)), at: watching.now))
+        #expect(watching.machine.waitingAlerts == left)
+    }
+
+    @Test func `one run answers the alerts in line that mean the same`() throws {
+        let watching = Watching(
+            [try Self.plan()],
+            alerts: [Self.alert(1), Self.alert(2, about: "n1", job: "b"), Self.alert(3)]
+        )
+        #expect(watching.launches.compactMap { $0.alert?.number } == [1, 3])
+        #expect(watching.answered.map(\.number) == [2])
+    }
+
+    @Test func `an alert about a node that flaps waits, also after a restart`() throws {
+        var first = Watching([try Self.plan()])
+        for turn in 0..<7 {
+            first.answer(["serving": .bool(turn % 2 == 1)], from: "n1")
+            first.wait(.seconds(30))
+        }
+        let alerts = [Self.alert(1, about: "n1:9092"), Self.alert(2)]
+        var next = Watching([try Self.plan()], alerts: alerts, memory: first.machine.memory, at: first.now)
+        #expect(next.launches.compactMap { $0.alert?.number } == [2])
+        next.wait(.minutes(8))
+        #expect(next.launches.count == 2)
+    }
+
+    @Test func `what people have denied is not asked again after a restart`() throws {
+        let plan = try Watching.plan(autonomy: "approve")
+        var first = Watching([plan], down: ["n1"])
+        first.wait(.minutes(1))
+        var run = try #require(first.machine.unended(of: "heal").first)
+        (run.ended, run.outcome) = (first.now, .cancelled)
+        var next = Watching(
+            [plan],
+            runs: [run],
+            watchedUntil: first.now,
+            down: ["n1"],
+            memory: first.machine.memory,
+            at: first.now
+        )
+        next.wait(.minutes(30))
+        #expect(next.launches.isEmpty)
+    }
+}
