@@ -250,15 +250,17 @@ package final class LocalSupervisor: Sendable {
     private static func read(from socket: Int32, _ desk: Desk) -> Bool {
         let size = MemoryLayout<supervisor_news>.stride
         var all = [supervisor_news](repeating: supervisor_news(), count: 64)
-        // The supervisor writes them whole, and so they arrive.
-        let count = all.withUnsafeMutableBytes { recv(socket, $0.baseAddress, $0.count, Int32(MSG_DONTWAIT)) }
-        guard count > 0 else {
-            return count < 0 && (errno == EAGAIN || errno == EINTR)
+        // All that is there, which is no more than was ordered: of a hang-up Dispatch may tell only once, also where news lies before it.
+        while true {
+            // The supervisor writes them whole, and so they arrive.
+            let count = all.withUnsafeMutableBytes { recv(socket, $0.baseAddress, $0.count, Int32(MSG_DONTWAIT)) }
+            guard count > 0 else {
+                return count < 0 && (errno == EAGAIN || errno == EINTR)
+            }
+            for news in all.prefix(count / size) {
+                desk.resume(news.number, News(news))
+            }
         }
-        for news in all.prefix(count / size) {
-            desk.resume(news.number, News(news))
-        }
-        return true
     }
 
     private static func bytes(of order: Order, _ number: UInt32) -> [UInt8] {
