@@ -120,23 +120,28 @@ final class StepTypes {
         self.places[name] != nil
     }
 
-    /// The names that nodes may come from: those in the expression, in what its variables were set to, and in the targets of steps whose results it reads.
+    /// The names that nodes may come from: those in the expression, and the one all of whose nodes it has by way of variables and results.
     func origins(of expression: ExpressionSyntax?) -> Set<String> {
-        var names: Set<String> = []
-        var open = [expression]
-        for _ in 0..<Self.originLimit where !open.isEmpty {
-            for reference in open.removeLast()?.cel?.referencedPaths ?? [] {
-                if reference.root == "steps", reference.path.count > 2, reference.path[2] == "results" {
-                    open.append(self.places[reference.path[1]].flatMap { self.steps[$0].step.targets })
-                } else if names.insert(reference.root).inserted {
-                    open += self.definitions[reference.root]?.prefix(Self.originLimit).map(Optional.some) ?? []
-                }
+        var names = Set(expression?.cel?.freeNames ?? [])
+        var next = expression?.cel?.root
+        for _ in 0..<Self.originLimit {
+            guard let node = next.take() else { break }
+            switch node.kind {
+            case .global(let name):
+                names.insert(name)
+                next = self.definitions[name] == nil ? nil : self.meaning(of: node)
+            case .macro(let macro) where macro.name == .sortBy || macro.name == .map && macro.predicate == nil:
+                next = macro.target
+            case .select(let results) where results.field == "results":
+                guard case .select(let step) = results.operand.kind else { break }
+                next = self.places[step.field].flatMap { self.steps[$0].step.targets?.cel?.root }
+            default: break
             }
         }
         return names
     }
 
-    /// How many expressions are followed for that.
+    /// How far that way is followed.
     private static let originLimit = 16
 
     /// What a variable stands for that is set at one place; anything else stands for itself.

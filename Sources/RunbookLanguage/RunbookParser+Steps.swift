@@ -235,7 +235,7 @@ extension RunbookParser {
             run.command = verb.map { .service(name: service, verb: $0) }
         } else if let command = reader.templates("command") {
             run.command = .command(command)
-        } else if let script = reader.take("script")?.scalar, reader.text("script") != nil {
+        } else if reader.text("script") != nil, let script = reader.take("script")?.scalar {
             run.command = .script(ScriptSyntax(scalar: script))
         }
         let given = reader.choice(of: Self.commands)

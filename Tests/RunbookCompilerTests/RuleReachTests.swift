@@ -30,6 +30,7 @@ import Testing
         (410, ["pause: 1x", "run: { targets: zk, \(restart), batch: { size: 3 } }"]),
         (410, [change, "run: { targets: 'steps.s0.results.map(r, r.target)', \(restart), batch: { size: 3 } }"]),
         (416, ["set: { all: zk }", "run: { targets: all, service: zookeeper, do: stop }"]),
+        (101, ["run: { local: true, effect: changes, script: [touch, x] }"]),
         (203, ["pause: 1x", "finish: { outcome: succeeded }", "pause: 1s"]),
     ]
 
@@ -37,8 +38,11 @@ import Testing
         #expect(Self.codes(steps).contains(code))
     }
 
-    @Test(arguments: ["command -v reboot", "grep unclean.leader.election.enable=true server.properties"])
-    func `to look for something is not to do it`(script: String) {
+    @Test(arguments: [
+        "find /tmp/scratch | xargs rm -rf", "command -v reboot",
+        "grep unclean.leader.election.enable=true server.properties",
+    ])
+    func `what is harmless is not spoken of`(script: String) {
         #expect(Self.codes(["\(Self.change), undo: { \(Self.change) }", Self.reading(script)]) == [])
     }
 }

@@ -226,8 +226,7 @@ struct KnownCommand: Hashable, Sendable {
             }
             let paths = rest.filter { !$0.hasPrefix("-") }
             if isRecursive {
-                // Without a path it gets them from elsewhere, such as from `xargs`.
-                return paths.isEmpty || paths.contains { !self.isScratch($0) } ? (.wipes, "-r") : nil
+                return paths.contains { !self.isScratch($0) } ? (.wipes, "-r") : nil
             }
             return paths.contains { $0.contains("*") && self.isData($0) } ? (.wipes, nil) : nil
         case "mkfs", "wipefs", "shred", "blkdiscard", "fdisk", "sgdisk", "parted", "lvremove", "vgremove":

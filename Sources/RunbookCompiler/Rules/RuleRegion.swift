@@ -280,7 +280,11 @@ extension RunSyntax {
     var knownCommands: [RuleRegion.Command] {
         var commands: [RuleRegion.Command] = []
         for (words, span) in self.commands {
-            let command = RuleRegion.Command(words: words, span: span)
+            var command = RuleRegion.Command(words: words, span: span)
+            // `xargs` hands on what lies in the folder that `find` has gone through.
+            if command.program == "xargs", let last = commands.last, last.program == "find" {
+                command = RuleRegion.Command(words: words + last.bare.dropFirst().prefix(1), span: span)
+            }
             commands.append(command)
             commands += command.inside
         }
