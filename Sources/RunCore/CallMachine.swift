@@ -105,7 +105,7 @@ struct CallMachine: Hashable, Sendable {
         var completion: StepCompletion
         switch ending.outcome {
         case .succeeded, .notNeeded: completion = StepCompletion(.succeeded, reason: reason.isEmpty ? nil : reason)
-        case .failed: completion = StepCompletion(.failed, reason: reason)
+        case .failed: completion = StepCompletion(.failed, reason: reason.isEmpty ? "its runbook ended failed" : reason)
         case .escalated: completion = StepCompletion(.failed, reason: "escalated: \(reason)")
         case .cancelled: completion = StepCompletion(.cancelled, reason: reason)
         }

@@ -241,6 +241,10 @@ struct RunbookMachine: Hashable, Sendable {
         if !self.isCancelled {
             self.restoreReason(&context)
         }
+        if case .stopped(let reason) = ending, !self.prefix.isEmpty {
+            let call = StepKey(String(self.prefix.dropLast()))
+            context.undoable.append(UndoEntry(halfUndone: call, self.regions.main, because: reason))
+        }
         switch ending {
         case .completed: return self.enterOnFailure(&context)
         case .stopped(let reason) where self.isCancelled:

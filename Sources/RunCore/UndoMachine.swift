@@ -18,6 +18,8 @@ struct UndoEntry: Hashable, Sendable {
     let doubts: [String]
     /// Whether it is certain to have happened anywhere.
     let hasHappened: Bool
+    /// Of a call: why its runbook could not undo all that it did, so that nothing before it is undone.
+    var obstacle: String?
 }
 
 /// Undoes what happened, the last first, one act after the other.
@@ -84,6 +86,9 @@ struct UndoMachine: Hashable, Sendable {
 
     private mutating func beginNext(_ context: inout RunContext) -> Ending? {
         while let entry = self.waiting.popLast() {
+            if let obstacle = entry.obstacle {
+                return self.stopped("\(entry.key) is half undone (\(obstacle))", before: entry)
+            }
             guard entry.hasHappened else {
                 return self.stopped(self.doubt(of: entry, &context), before: entry)
             }
@@ -199,6 +204,10 @@ extension SequenceMachine {
 }
 
 extension UndoEntry {
+    init(halfUndone call: StepKey, _ region: RegionID, because reason: String) {
+        self.init(key: call, region: region, scopes: [], targets: [], doubts: [], hasHappened: false, obstacle: reason)
+    }
+
     fileprivate init(of key: StepKey, _ region: RegionID, in context: RunContext) {
         self.init(key: key, region: region, scopes: context.scopes, targets: [], doubts: [], hasHappened: true)
     }

@@ -200,4 +200,19 @@ import Testing
         #expect(try run.carryOut(.exited(status: 1)) == ["act refill"])
         #expect(try run.carryOut().first?.hasPrefix("tell oncall") == true)
     }
+
+    @Test func `where the undoing of a called runbook stops, its caller undoes nothing`() throws {
+        let act = "run: { local: true, command: [act], effect: changes }"
+        let head = "on_failure: undo\nsteps:\n  - { id: first, \(act), undo: { \(act) } }\n"
+        var run = try Transcript(
+            "runbook: outer\n\(head)  - { id: inner, call: { runbook: inner } }\n",
+            calling: ["inner.yaml": "runbook: inner\n\(head)  - { id: fail, \(act) }\n"]
+        )
+        try run.start()
+        try run.carryOut()
+        try run.carryOut()
+        try run.carryOut(.exited(status: 1))
+        let last = try #require(try run.carryOut(.exited(status: 1)).first)
+        #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: inner, first"), "\(last)")
+    }
 }
