@@ -15,7 +15,20 @@ package struct SecretBook: Sendable {
 
     package init(_ values: [String: Secret<String>] = [:]) {
         self.values = values
-        self.mask = SecretMask(values.values.map { $0.reveal() })
+        self.mask = SecretMask(values.values.flatMap { Self.spellings(of: $0.reveal()) })
+    }
+
+    /// As it is, and as servers write it in JSON, from where an expression would get it back: some escape slashes, what is no ASCII, or the signs of HTML.
+    private static func spellings(of secret: String) -> Set<String> {
+        let json = String(JSON.string(secret).text.unicodeScalars.dropFirst().dropLast())
+        func escaping(_ isEscaped: (Unicode.Scalar) -> Bool) -> String {
+            json.unicodeScalars.map { scalar in
+                isEscaped(scalar)
+                    ? scalar.utf16.map { "\\u" + ("000" + String($0, radix: 16)).suffix(4) }.joined() : String(scalar)
+            }.joined()
+        }
+        let all = [json, escaping { !$0.isASCII }, escaping("<>&".unicodeScalars.contains)]
+        return Set([secret] + all + all.map { $0.replacing("/", with: "\\/") })
     }
 
     /// The act as it is sent, or the name of a secret that is not known.

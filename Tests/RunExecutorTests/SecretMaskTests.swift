@@ -79,6 +79,13 @@ import Testing
         #expect(SecretBook().mask(reports) == reports)
     }
 
+    @Test(arguments: [#"open\"sés/ame"#, #"open\"s\u00e9s/ame"#, #"open\"s\u00e9s\/ame"#])
+    func `a secret is known as JSON spells it`(body: String) {
+        let book = SecretBook(["token": Secret(#"open"sés/ame"#)])
+        let masked = book.mask([ProbeReport(target: nil, facts: ["body": .string(body)])])
+        #expect(masked.first?.facts == ["body": .string("<secret>")])
+    }
+
     @Test func `the same goes for output that comes in pieces`() {
         let (half, rest) = (Self.secret.prefix(12), Self.secret.suffix(9))
         let stream = StreamMask(self.mask)
