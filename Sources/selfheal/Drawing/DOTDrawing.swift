@@ -76,8 +76,8 @@ struct DOTDrawing {
     private static func attributes(of node: PlanDrawing.Node) -> String {
         func attributes(_ shape: String, _ word: String, _ colour: String, _ more: String = "") -> String {
             var lines = [node.name]
-            if let title = node.title {
-                lines += title.wrapped(to: Self.labelWidth)
+            for text in [node.title].compactMap({ $0 }) + node.remarks {
+                lines += text.wrapped(to: Self.labelWidth)
             }
             if word != node.name {
                 lines += "[\(word)]".wrapped(to: Self.labelWidth)

@@ -63,7 +63,8 @@ struct MermaidDrawing {
         let id = Self.id(node.id)
         func label(_ word: String) -> String {
             let title = Self.escaped(node.title ?? node.name)
-            return "\"\(title)<br/><small>\(Self.escaped(word))</small>\""
+            let small = ([word] + node.remarks).map(Self.escaped).joined(separator: "<br/>")
+            return "\"\(title)<br/><small>\(small)</small>\""
         }
         switch node.kind {
         case .look(let verb), .plain(let verb): return "\(id)[\(label(verb))]"

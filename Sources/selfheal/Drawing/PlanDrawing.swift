@@ -21,6 +21,8 @@ struct PlanDrawing {
         let id: String
         let name: String
         let title: String?
+        /// When it is done at all, and what its undo does.
+        var remarks: [String] = []
         let kind: Kind
     }
 
@@ -92,7 +94,15 @@ private struct Drawer {
         var hasEnd = false
         for state in states {
             let id = state.step.text
-            box.nodes.append(PlanDrawing.Node(id: id, name: id, title: state.title, kind: self.kind(of: state.action)))
+            box.nodes.append(
+                PlanDrawing.Node(
+                    id: id,
+                    name: id,
+                    title: state.title,
+                    remarks: self.remarks(on: state),
+                    kind: self.kind(of: state.action)
+                )
+            )
             for (title, inner) in self.insides(of: state) {
                 box.boxes.append(self.box(inner, title: title, loop: id))
                 if let first = self.plan[inner].states.first {
@@ -110,7 +120,7 @@ private struct Drawer {
                     if let loop {
                         (target, kind) = (loop, .back)
                     } else {
-                        target = "\(box.id)_end"
+                        target = "\(box.id)_End"
                         hasEnd = true
                     }
                 case .fail: continue
@@ -124,9 +134,15 @@ private struct Drawer {
             let isMain = region == Plan.main
             let kind: PlanDrawing.Kind = isMain ? .end(.succeeded) : .plain(verb: "end")
             let name = isMain ? RunOutcome.succeeded.rawValue : "end"
-            box.nodes.append(PlanDrawing.Node(id: "\(box.id)_end", name: name, title: nil, kind: kind))
+            box.nodes.append(PlanDrawing.Node(id: "\(box.id)_End", name: name, title: nil, kind: kind))
         }
         return box
+    }
+
+    private func remarks(on state: PlanState) -> [String] {
+        let when = state.when.map { "when \($0.text.shortened(to: Self.labelLimit))" }
+        let undo = state.undo.map { "its undo \(self.effects(in: [$0]).last?.rawValue ?? EffectClass.reads.rawValue)" }
+        return [when, undo].compactMap { $0 }
     }
 
     private func kind(of action: PlanAction) -> PlanDrawing.Kind {
@@ -135,8 +151,9 @@ private struct Drawer {
         case .run(let run): run.fullEffect.changesTheWorld ? .act(run.fullEffect) : .look(verb: action.verb)
         case .request(let request):
             request.fullEffect.changesTheWorld ? .act(request.fullEffect) : .look(verb: action.verb)
-        case .parallel: .plain(verb: action.verb)
-        case .call(let call): .call(runbook: call.runbook, effects: self.effects(of: action))
+        case .parallel(let parallel):
+            .plain(verb: "parallel, \(parallel.join.needed(of: parallel.branches.count)) of \(parallel.branches.count)")
+        case .call(let call): .call(runbook: call.runbook, effects: self.effects(in: action.regions))
         case .approve(let gate): .gate(needed: gate.needed)
         case .choose: .choice
         case .forEach(let loop): .loop(of: "\(loop.name) in \(loop.elements.text.shortened(to: Self.labelLimit))")
@@ -146,10 +163,10 @@ private struct Drawer {
         }
     }
 
-    /// What the steps of a called runbook do to the world, with those of the runbooks that it calls.
-    private func effects(of action: PlanAction) -> [EffectClass] {
+    /// What steps do to the world, with those inside them.
+    private func effects(in regions: [RegionID]) -> [EffectClass] {
         var effects: Set<EffectClass> = []
-        var waiting = action.regions
+        var waiting = regions
         while let region = waiting.popLast() {
             for state in self.plan[region].states {
                 switch state.action {
@@ -183,7 +200,9 @@ extension PlanState {
     /// Where the state leads, with what is written on the arrow; outcomes that share a destination share an arrow.
     var arrows: [DrawnRoute] {
         switch self.action {
-        case .finish: return []
+        case .finish:
+            return self.when == nil
+                ? [] : [DrawnRoute(destination: self.routes.succeeded, label: "skipped", isTrouble: false)]
         case .choose(let action):
             var arrows = action.branches.map {
                 DrawnRoute(destination: $0.next, label: $0.when.text.shortenedInside(to: 140), isTrouble: false)
@@ -206,7 +225,9 @@ extension PlanState {
         if let doubt = self.routes.inDoubt {
             others.append((doubt, "in doubt"))
         }
-        for (destination, word) in others where destination != self.routes.succeeded {
+        // A message goes on whatever became of it; of any other step that is worth an arrow.
+        let isMessage = if case .notify = self.action { true } else { false }
+        for (destination, word) in others where !isMessage || destination != self.routes.succeeded {
             if let index = troubles.firstIndex(where: { $0.destination == destination }) {
                 troubles[index].words.append(word)
             } else {
