@@ -140,7 +140,15 @@ struct Eval: ParsableCommand {
             let refusal = Refusal(files: [], diagnostics: [.unreadableFile(path, problem.reason)])
             return .failure(refusal)
         }
-        let document = YAMLDocument.parse(path: path, bytes: bytes)
+        var document = YAMLDocument.parse(path: path, bytes: bytes)
+        if !document.isUsable, let json = try? JSON(parsing: bytes) {
+            // YAML has neither pairs of surrogates nor every character that JSON may have as it stands.
+            let escaped = json.text.unicodeScalars.map {
+                $0.value < 0x7F ? String($0) : "\\U" + ("000000" + String($0.value, radix: 16)).suffix(8)
+            }
+            let other = YAMLDocument.parse(path: path, bytes: Array(escaped.joined().utf8))
+            document = other.isUsable ? other : document
+        }
         guard let root = document.root, document.isUsable else {
             return .failure(Refusal(files: [document.file], diagnostics: document.diagnostics))
         }

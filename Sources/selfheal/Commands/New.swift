@@ -24,8 +24,8 @@ struct New: ParsableCommand {
     var folder = "."
 
     func run() throws {
-        guard self.name != "null" else {
-            Terminal.say("YAML reads 'null' as nothing; choose another name")
+        guard !["null", "true", "false"].contains(self.name) else {
+            Terminal.say("YAML does not read '\(self.name)' as a name; choose another name")
             throw ExitCode.askedWrongly
         }
         guard Naming.isRunbookName(self.name) else {
