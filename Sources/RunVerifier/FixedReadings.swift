@@ -18,17 +18,29 @@ struct FixedReadings {
     /// Of the largest cluster of brokers, which has one for each of them.
     private let partitions: Int
 
-    init(_ inventory: Inventory) {
+    /// The names that something is decided by; other variables only stand in texts.
+    private let names: Set<String>
+
+    init(_ plan: Plan, _ inventory: Inventory) {
+        self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.roles.contains("kafka_broker") }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
     }
 
     /// In words, sorted.
     func read(by state: PlanState) -> [String] {
-        var expressions = [state.when, state.require].compactMap { $0 }
-        // How long a pause is makes no other way.
-        if case .pause = state.action {} else { expressions += state.action.preparedExpressions }
-        return Set(expressions.flatMap { self.read(in: $0.cel.root) }).sorted()
+        Set(Self.deciding(in: state, self.names.contains).flatMap { self.read(in: $0.cel.root) }).sorted()
+    }
+
+    private static func deciding(in state: PlanState, _ counts: (_ variable: String) -> Bool) -> [Expression] {
+        let own: [Expression] =
+            switch state.action {
+            // How long a pause is makes no other way.
+            case .pause: []
+            case .set(let values): values.filter { counts($0.name) }.map(\.value)
+            default: state.action.preparedExpressions
+            }
+        return [state.when, state.require].compactMap { $0 } + own
     }
 
     private func read(in node: CELNode) -> [String] {

@@ -72,12 +72,19 @@ package struct VerificationReport: Sendable {
                 verdict: Self.verdict(on: property, verification.binding, exploration)
             )
         }
-        self.qualify(by: vacuity, in: verification.binding.inventory)
+        self.qualify(by: vacuity, verification)
     }
 
     /// Takes back what holds only for want of trying.
-    private mutating func qualify(by vacuity: Vacuity, in inventory: Inventory) {
-        let fixed = vacuity.fixedReadings(in: inventory)
+    private mutating func qualify(by vacuity: Vacuity, _ verification: Verification) {
+        let hasOpenLoop = verification.preview.steps.contains { step in
+            if case .forEach = step.state.action {
+                step.elements == nil && step.worst == PlanPreview.endless
+            } else {
+                false
+            }
+        }
+        let fixed = vacuity.fixedReadings(in: verification.binding.inventory)
         self.untried += fixed
         self.hasGap = !fixed.isEmpty
         for (index, item) in self.items.enumerated() {
@@ -85,7 +92,7 @@ package struct VerificationReport: Sendable {
                 continue
             }
             let bypasses = vacuity.bypasses(of: item.property)
-            if item.property == .everyPathEnds, let boundless = self.boundless {
+            if item.property == .everyPathEnds, hasOpenLoop, let boundless = self.boundless {
                 self.items[index].verdict = .violated(reason: boundless, nil)
             } else if let first = bypasses.first {
                 self.items[index].verdict = .vacuous(reason: first.reason)

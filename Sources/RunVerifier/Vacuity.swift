@@ -27,7 +27,7 @@ struct Vacuity {
 
     /// The steps that were come to and decide by what the pretend world does not vary, in words.
     func fixedReadings(in inventory: Inventory) -> [String] {
-        let readings = FixedReadings(inventory)
+        let readings = FixedReadings(self.plan, inventory)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
             readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) decides by \($0)" }
         }
