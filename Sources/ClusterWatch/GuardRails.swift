@@ -85,8 +85,8 @@ struct GuardRails {
     }
 
     /// What holds back everything of a runbook, whatever has run.
-    private func standstill(of runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
-        if let text = self.freeze?.text ?? Self.blindness(self.health, of: self.watched) {
+    private func standstill(of runbook: WatchedRunbook, at moment: Instant, needsSight: Bool = true) -> Verdict? {
+        if let text = self.freeze?.text ?? (needsSight ? Self.blindness(self.health, of: self.watched) : nil) {
             return .hold(because: text, until: nil)
         }
         return self.maintenance.hold(runbook.name, at: moment).map { .hold(because: $0, until: $1) }
@@ -95,7 +95,7 @@ struct GuardRails {
     /// Why a run that people agree to must not begin now: they may have been asked long ago.
     func obstacle(to runbook: WatchedRunbook, at moment: Instant) -> String? {
         let verdict =
-            self.standstill(of: runbook, at: moment) ?? self.holdForPlace(at: moment)
+            self.standstill(of: runbook, at: moment, needsSight: !runbook.plan.isForMassFailure)
             ?? self.verdict(on: runbook, after: [])
         return if case .hold(let why, _, _) = verdict { why } else { nil }
     }
@@ -165,11 +165,15 @@ struct GuardRails {
         )
     }
 
-    private func holdForPlace(at moment: Instant) -> Verdict? {
+    /// What people have approved may take a place that was offered to them.
+    func holdForPlace(at moment: Instant, isApproved: Bool = false) -> Verdict? {
         // Those that nobody asked for, which the limits are about.
         let busy = self.places { place in
-            self.runs[place].ended == nil && self.runs[place].person == nil
-                && (!self.runs[place].isWaiting || self.runs[place].placeKeptUntil.map { moment < $0 } ?? false)
+            guard self.runs[place].ended == nil, self.runs[place].person == nil else {
+                return false
+            }
+            let kept = self.runs[place].placeKeptUntil ?? (isApproved ? nil : self.runs[place].placeOfferedUntil)
+            return !self.runs[place].isWaiting || kept.map { moment < $0 } ?? false
         }
         let count = busy.count + self.starting.count
         guard count >= self.settings.concurrentRuns else {

@@ -212,6 +212,11 @@ package struct KnownRun: Hashable, Sendable {
     var wasTold = false
     /// People are agreeing that it begins: until then it has a place, although it still waits.
     var placeKeptUntil: Instant?
+    /// People agreed while there was no place; and until when the next free one waits for them to do so again.
+    var wantsPlace = false
+    var placeOfferedUntil: Instant?
+    /// When its alert began, as its sender says, if that is known.
+    var alertBegan = ""
 
     package init(run: RunID, runbook: String, began: Instant, ended: Instant? = nil, outcome: RunOutcome? = nil) {
         self.run = run

@@ -101,7 +101,7 @@ extension WatchMachine {
             self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
         }
         for run in self.runs where run.ended == nil {
-            guard let alert = run.alert.flatMap({ subjects[$0] }) else {
+            guard let alert = run.alert.flatMap({ subjects[$0] }), alert.ends(whatBegan: run.alertBegan) else {
                 continue
             }
             self.effects.append(.note(.cleared(run.run, alert.text)))
@@ -163,19 +163,28 @@ extension WatchMachine {
         return !self.alerts.isEmpty(for: name)
     }
 
-    /// What gives its runbook a node that flaps waits until that is steady; a node is named by its name or its host, with a port or without.
+    /// What gives its runbook a node that flaps waits until that is steady.
     private func holdForFlaps(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
         guard !self.flaps.flapping.isEmpty else {
             return nil
         }
         let values = waiting.trigger.parameters.compactMap { waiting.accepted.alert.label($0.value) }
-        let names = Set(values + values.map { String($0.prefix { $0 != ":" }) })
-        let node = self.flaps.flapping.filter {
-            names.contains($0.text) || self.inventory[$0].map { names.contains($0.host) } ?? false
-        }.min()
+        let node = self.flaps.flapping.filter { name in values.contains { self.mayMean($0, name) } }.min()
         return node.flatMap { self.flaps.text($0, self.settings) }.map {
             .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
         }
+    }
+
+    /// Whether a label has the node's name or its host, unless its port says that another node on that host is meant.
+    private func mayMean(_ label: String, _ name: NodeName) -> Bool {
+        let host = String(label.prefix { $0 != ":" })
+        guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
+            return false
+        }
+        let owner = self.inventory.nodes.first {
+            $0.host == host && $0.ports.values.contains { label == "\(host):\($0)" }
+        }
+        return owner.map { $0.name == name } ?? true
     }
 
     /// One run answers all alerts in line that differ only in labels which its runbook does not read; says whether there were any.

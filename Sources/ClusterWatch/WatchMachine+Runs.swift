@@ -18,7 +18,8 @@ extension WatchMachine {
         let beginning = self.starting.removeValue(forKey: start)
         var triggered = KnownRun(run: run, runbook: start.runbook, began: self.now)
         triggered.subject = start.subject
-        triggered.alert = beginning?.alert
+        triggered.alert = beginning?.alert?.subject
+        triggered.alertBegan = beginning?.alert?.began ?? ""
         triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
@@ -72,8 +73,12 @@ extension WatchMachine {
         if let obstacle = self.guardRails.obstacle(to: runbook, at: self.now) {
             return obstacle
         }
+        if case .hold(let why, _, _)? = self.guardRails.holdForPlace(at: self.now, isApproved: true) {
+            self.update(run) { $0.wantsPlace = true }
+            return why
+        }
         let end = self.now + Self.placeKeeping
-        self.update(run) { $0.placeKeptUntil = end }
+        self.update(run) { ($0.placeKeptUntil, $0.placeOfferedUntil, $0.wantsPlace) = (end, nil, false) }
         return nil
     }
 
@@ -110,6 +115,7 @@ extension WatchMachine {
             triggered.ended = now
             triggered.outcome = outcome
         }
+        self.offerPlace()
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
         else {
             return
@@ -120,13 +126,39 @@ extension WatchMachine {
         {
             self.tell(.critical, known.runbook, "'\(known.runbook)' does not start by itself for now: \(why).")
         }
+        self.planToSeeWhetherItHelped(run)
+    }
+
+    /// Whoever was turned away for want of a place has the first claim to the one that is free.
+    private mutating func offerPlace() {
+        guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil })
+        else {
+            return
+        }
+        self.runs[index].wantsPlace = false
+        self.runs[index].placeOfferedUntil = self.now + Self.placeOffer
+        let run = self.runs[index]
+        self.tell(
+            .warning,
+            run.runbook,
+            "A run has ended, and its place is kept for \(Self.placeOffer): approve run \(run.run) again."
+        )
+    }
+
+    private static let placeOffer = Milliseconds.minutes(2)
+
+    mutating func planToSeeWhetherItHelped(_ run: RunID) {
+        guard let known = self.runs.last(where: { $0.run == run }), let outcome = known.outcome, outcome != .cancelled
+        else {
+            return
+        }
         // By then every node has been looked at often enough to change one's mind.
         let looks = max(self.settings.downAfter, self.settings.upAfter) + 1
         let subject = known.isForCondition ? known.subject : nil
         self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
             run: run,
             outcome: outcome,
-            ended: self.now,
+            ended: known.last,
             at: self.now + self.settings.every * looks + self.settings.timeout
         )
     }

@@ -27,6 +27,7 @@ extension WatchMachine {
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
+            self.planToSeeWhetherItHelped(run)
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)
         }
@@ -87,7 +88,7 @@ extension WatchMachine {
             )
         }
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
-            alert: waiting?.subject,
+            alert: waiting?.accepted.alert,
             locks: runbook.plan.locks.map(\.name),
             isAsked: why != nil
         )

@@ -70,8 +70,8 @@ package struct WatchMachine: Hashable, Sendable {
 
     /// What is known of a run before there is one.
     struct Beginning: Hashable, Sendable {
-        /// The subject of the alert that it answers; nothing when a condition asked for it.
-        let alert: String?
+        /// The alert that it answers; nothing when a condition asked for it.
+        let alert: Alert?
         let locks: [String]
         let isAsked: Bool
     }

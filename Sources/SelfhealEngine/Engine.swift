@@ -327,6 +327,7 @@ package final class Engine: Sendable {
         )
         let standstill = Standstill(
             store: self.store,
+            isHalfWay: past.contains { if case .began = $0 { true } else { false } },
             blindness: binding.isUnattended ? self.watch.withLock { $0?.blindness } : nil
         )
         let driver = RunDriver(

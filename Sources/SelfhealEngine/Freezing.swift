@@ -293,11 +293,28 @@ struct FreezableRequests: RequestRunner {
     }
 }
 
-/// What keeps a run from changing anything at all.
-struct Standstill: Sendable {
-    let store: RunStore
+/// What keeps a run from changing the world, wherever.
+final class Standstill: Sendable {
+    private let store: RunStore
     /// Says why our own connection is suspect; nothing where people answer for the run.
-    let blindness: (@Sendable () -> String?)?
+    private let blindness: (@Sendable () -> String?)?
+    private let isHalfWay: Atomic<Bool>
+
+    init(store: RunStore, isHalfWay: Bool, blindness: (@Sendable () -> String?)?) {
+        self.store = store
+        self.isHalfWay = Atomic(isHalfWay)
+        self.blindness = blindness
+    }
+
+    /// Who cannot see begins nothing and does no harm; but what a run has stopped it must be able to start, and to tidy up.
+    func refusalWhileBlind(of effect: EffectClass) -> String? {
+        let isMending = self.isHalfWay.load(ordering: .relaxed) && (effect == .starts || effect == .changes)
+        if !isMending, let reason = self.blindness?() {
+            return reason
+        }
+        self.isHalfWay.store(true, ordering: .relaxed)
+        return nil
+    }
 
     /// Why an act must not be sent now, if it must not; a freeze that cannot be read holds.
     fileprivate func refusal(of act: Act) async -> String? {
@@ -306,7 +323,8 @@ struct Standstill: Sendable {
         }
         do {
             let freeze = try await FreezeDesk.freeze(in: self.store)
-            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" } ?? self.blindness?()
+            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" }
+                ?? self.refusalWhileBlind(of: act.effectClass)
         } catch {
             return "whether there is a freeze cannot be read: \(error)"
         }

@@ -64,8 +64,12 @@ import Testing
         var machine = watching.machine
         #expect(machine.admit("run-1") == nil)
         #expect(machine.admit("run-2")?.contains("no more than 1") == true)
+        _ = machine.handle(.alerted([Self.alert(3)], at: watching.now))
+        _ = machine.handle(.runEnded("run-1", .succeeded, at: watching.now))
+        #expect(machine.waitingAlerts == 1, "the place is kept for who was turned away")
+        #expect(machine.admit("run-2") == nil)
         _ = machine.handle(.froze(Self.freeze, at: watching.now))
-        #expect(machine.admit("run-1") == Self.freeze.text)
+        #expect(machine.admit("run-2") == Self.freeze.text)
         watching.answer(["serving": .bool(false)], from: "n1", "n2")
         watching.wait(.minutes(1))
         machine = watching.machine
@@ -109,12 +113,13 @@ import Testing
         #expect(next.launches.count == 2)
     }
 
-    @Test func `what people have denied is not asked again after a restart`() throws {
+    @Test(arguments: [RunOutcome.cancelled, .succeeded])
+    func `what was denied or did not help is not begun again after a restart`(outcome: RunOutcome) throws {
         let plan = try Watching.plan(autonomy: "approve")
         var first = Watching([plan], down: ["n1"])
         first.wait(.minutes(1))
         var run = try #require(first.machine.unended(of: "heal").first)
-        (run.ended, run.outcome) = (first.now, .cancelled)
+        (run.ended, run.outcome) = (first.now, outcome)
         var next = Watching(
             [plan],
             runs: [run],
@@ -125,5 +130,6 @@ import Testing
         )
         next.wait(.minutes(30))
         #expect(next.launches.isEmpty)
+        #expect(next.told.contains { $0.contains("still holds") } == (outcome == .succeeded))
     }
 }

@@ -40,7 +40,9 @@ enum PlanGuards {
         if !binding.plan.triggers.isEmpty || binding.plan.alerts != nil, let limits = watch.touch.unattended.text {
             let unless = binding.plan.isForMassFailure ? " and without asking" : ""
             lines.append("started by a trigger\(unless), \(limits)")
-            lines.append("started by a trigger\(unless), it changes nothing while most nodes cannot be seen")
+            lines.append(
+                "started by a trigger\(unless), it begins nothing and takes nothing down while most nodes cannot be seen"
+            )
             lines.append(
                 "within \(watch.brakeWindow) a trigger asks after \(watch.startsBeforeAsking.counted("run")) about the same, refuses after "
                     + "\(watch.startsBeforeRefusing), and waits after \(watch.failuresBeforeHolding.counted("failure")) in a row"
