@@ -8,7 +8,7 @@ import RunVocabulary
 /// Walks the runbook that a `call` names, as one step.
 ///
 /// The called runbook sees its own parameters, settings and selections and nothing of its caller. Its `on_failure` and `finally` are walked as in
-/// a run of its own, and a `finish` in it ends it alone.
+/// a run of its own, and a `finish` in it ends it alone. Once it has failed only a person stops it: half undone is worse than late.
 struct CallMachine: Hashable, Sendable {
     /// A machine that holds steps, which may hold machines like this one.
     private enum Inside: Hashable, Sendable {
@@ -48,8 +48,15 @@ struct CallMachine: Hashable, Sendable {
     }
 
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
+        guard !self.isStopping, context.isCancelled || !self.isFailing else {
+            return nil
+        }
         self.takeReason(context)
         return self.move(&context) { $0.cancel(because: nil, &$1) }
+    }
+
+    private var isFailing: Bool {
+        if case .runbook(let runbook) = self.inside { runbook.value.isFailing } else { false }
     }
 
     /// Why it is stopped has been said further out, and holds inside, too.
@@ -60,10 +67,10 @@ struct CallMachine: Hashable, Sendable {
 
     /// Says that the step is being stopped, before ``resume(_:_:)`` acts upon it.
     mutating func markStopping(_ context: RunContext) {
-        self.takeReason(context)
-        guard case .runbook(var runbook) = self.inside else {
+        guard !self.isFailing, case .runbook(var runbook) = self.inside else {
             return
         }
+        self.takeReason(context)
         self.inside = .nothing
         runbook.value.markCancelling(context)
         self.inside = .runbook(runbook)

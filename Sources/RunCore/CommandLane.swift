@@ -245,7 +245,9 @@ struct CommandLane: Hashable, Sendable {
         self.isStopping = true
         switch self.phase {
         case .acting(let act, hasBegun: true): context.ask(for: .stop(act.value.effect))
-        case .acting(_, hasBegun: false): self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
+        case .acting(let act, hasBegun: false):
+            context.withdraw(act.value.effect)
+            self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
         case .proving(let proof, _), .betweenProofs(let proof, _):
             if let doubt = proof.doubt {
                 self.finish(.inDoubt, reason: doubt.reason, step, &context)

@@ -18,6 +18,8 @@ struct RunContext: Hashable, Sendable {
     /// The step that last failed, and why; what `run.step` and `run.reason` say.
     var failedStep = ""
     var reason = ""
+    /// A person has cancelled the run, which alone stops a called runbook that undoes.
+    var isCancelled = false
     /// What happened and can be undone, in the order in which it happened.
     var undoable: [UndoEntry] = []
     /// Acts that ended in doubt and were not settled since; what of them is left when the run is over, people must settle.
@@ -84,6 +86,11 @@ struct RunContext: Hashable, Sendable {
         default: break
         }
         self.add(effect)
+    }
+
+    /// Takes back an act that the event being handled has brought about: whoever is asked for one sends it.
+    mutating func withdraw(_ effect: EffectID) {
+        self.effects.removeAll { if case .act(let act) = $0 { act.effect == effect } else { false } }
     }
 
     mutating func note(_ note: RunNote) {

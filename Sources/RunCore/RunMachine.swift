@@ -143,6 +143,7 @@ package struct RunMachine: Hashable, Sendable {
         if runbook.isFailing {
             reason = "\(self.context.reason); \(reason)"
         }
+        self.context.isCancelled = true
         self.move { runbook, context in runbook.cancel(because: reason, &context) }
     }
 

@@ -142,7 +142,10 @@ struct StepMachine: Hashable, Sendable {
         guard self.stopping == nil else {
             // A cancel that comes while a deadline is being enforced is the stronger word.
             self.stopping = outcome == .cancelled ? stop : self.stopping
-            return nil
+            switch self.phase {
+            case .looping, .branching, .calling: return context.isCancelled ? self.moveNested(.stop, &context) : nil
+            case .guarding, .preparing, .probing, .watching, .commanding, .asking, .telling, .pausing, .over: return nil
+            }
         }
         self.stopping = stop
         switch self.phase {

@@ -188,4 +188,16 @@ import Testing
         var run = try Transcript(text)
         #expect(try run.start() == ["tell oncall: '' false"])
     }
+
+    @Test(arguments: [
+        "parallel: { join: any, branches: { a: [{ id: a, when: 'false', pause: 1s }], b: [{ id: b, ACT }] } }",
+        "parallel: { branches: { a: [{ id: a, ACT }], b: [{ id: b, finish: { outcome: not_needed } }] } }",
+        "for_each: { as: n, in: '[1, 0]', serial: 2 }, steps: [{ id: a, require: '1 / n > 0', ACT }]",
+    ])
+    func `what is stopped by the event that asked for it is not sent`(step: String) throws {
+        let act = "run: { local: true, command: [act], effect: reads }"
+        var run = try Transcript("runbook: r\nsteps: [{ id: both, \(step.replacing("ACT", with: act)) }]\n")
+        try run.start()
+        #expect(run.acts.isEmpty && run.finish != nil)
+    }
 }

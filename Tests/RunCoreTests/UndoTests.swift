@@ -215,4 +215,35 @@ import Testing
         let last = try #require(try run.carryOut(.exited(status: 1)).first)
         #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: inner, first"), "\(last)")
     }
+
+    /// A branch whose runbook is undoing when the other one wins.
+    private static func losingWhileUndoing() throws -> Transcript {
+        let act = "run: { local: true, command: [act], effect: changes }"
+        let branches =
+            "{ a: [{ id: rest, pause: 1s }], b: [{ id: inner, call: { runbook: inner } }, { id: more, \(act) }] }"
+        let inner =
+            "runbook: inner\non_failure: undo\nsteps: [{ id: first, \(act), undo: { \(act) } }, { id: fail, \(act) }]\n"
+        var run = try Transcript(
+            "runbook: outer\nsteps: [{ id: both, parallel: { join: any, branches: \(branches) } }]\n",
+            calling: ["inner.yaml": inner]
+        )
+        try run.start()
+        try run.carryOut()
+        try run.carryOut(.exited(status: 1))
+        let undo = try #require(run.acts.last)
+        try run.send(.began(undo.effect, at: run.now))
+        #expect(try run.wake() == [])
+        return run
+    }
+
+    @Test func `a join waits for a called runbook that undoes`() throws {
+        var run = try Self.losingWhileUndoing()
+        try run.send(.ended(try #require(run.acts.last).effect, CommandReport(.exited(status: 0)), at: run.now))
+        #expect(run.finish?.outcome == .succeeded && run.acts.count == 3)
+    }
+
+    @Test func `a person stops it all the same`() throws {
+        var run = try Self.losingWhileUndoing()
+        #expect(try run.send(.cancelRequested(by: "ada", because: "", at: run.now)).first?.hasPrefix("stop") == true)
+    }
 }
