@@ -28,6 +28,8 @@ package struct PlanPreview: Sendable {
     package private(set) var dominating: StepName?
     /// Of the whole run, if all goes well: pauses, and what waits must see before they believe it.
     package private(set) var shortest = Milliseconds.zero
+    /// The steps at which parameters and settings alone decide a way, whatever happens in the run.
+    package private(set) var foregone: Set<StateID> = []
     /// What keeps the longest time from being told.
     private var unbounded: [Unbounded] = []
     /// Variables that can grow each time they are set.
@@ -134,8 +136,12 @@ package struct PlanPreview: Sendable {
                     worst: .zero
                 )
             )
+            if state.forks.contains(where: self.isForegone) {
+                self.foregone.insert(StateID(region: region, index: place))
+            }
             let known = self.unbounded.count
             let tidyingOfOthers = exchange(&self.tidying, with: .zero)
+            let undoingOfOthers = exchange(&self.worstOfUndoing, with: .zero)
             var (best, worst) = self.times(of: state, targets)
             if let inside = self.times(inside: state, elements, depth) {
                 (best, worst) = inside
@@ -150,8 +156,9 @@ package struct PlanPreview: Sendable {
             if let undo = state.undo {
                 // Walked at the end of the run, if at all.
                 let worst = self.add(undo, depth: depth + 1).worst
-                self.worstOfUndoing = self.worstOfUndoing + worst * state.maxVisits
+                self.worstOfUndoing = self.worstOfUndoing + worst
             }
+            self.worstOfUndoing = undoingOfOthers + self.worstOfUndoing * state.maxVisits
             if state.when != nil {
                 best = .zero
             }
@@ -213,8 +220,6 @@ package struct PlanPreview: Sendable {
         _ depth: Int
     ) -> (best: Milliseconds, worst: Milliseconds) {
         let pause = state.pause.map { self.length($0, of: state) } ?? loop.pause
-        let before = self.worstOfUndoing
-        self.worstOfUndoing = .zero
         let body = self.add(loop.body, depth: depth + 1)
         if self.takesTurns(state) {
             self.tidying = self.tidying * max(loop.serial.resolved(of: elements?.most ?? Int(Int32.max)), 1)
@@ -222,14 +227,14 @@ package struct PlanPreview: Sendable {
         let undoing = self.worstOfUndoing
         let round = body.worst + pause
         guard let most = elements?.most else {
-            self.worstOfUndoing = before + (undoing == .zero ? .zero : Self.endless)
+            self.worstOfUndoing = undoing == .zero ? .zero : Self.endless
             guard round > .zero || undoing > .zero else {
                 return (.zero, .zero)
             }
             self.unbounded.append(Unbounded(step: state.step, expression: loop.elements.text))
             return (.zero, round == .zero ? .zero : Self.endless)
         }
-        self.worstOfUndoing = before + undoing * most
+        self.worstOfUndoing = undoing * most
         let isCertain = elements?.isExact ?? false
         // Fewer elements can take more rounds, where the width is a share of them.
         let rounds = Self.most(upTo: most, isCertain: isCertain) { count in
@@ -307,11 +312,26 @@ package struct PlanPreview: Sendable {
 
     /// Unknown, unless it is the same whatever happens in the run.
     private func certainValue(of expression: Expression) -> CELValue {
-        let known = self.selections.union(["parameters", "settings", "cluster", "clusters"])
+        let known = self.selections.union(Self.fixedNames)
         let isCertain =
             expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
         return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("only the run can tell"))
     }
+
+    /// Whether it reads a parameter or a setting, and nothing that the run finds out can change what comes of it.
+    private func isForegone(_ expression: Expression) -> Bool {
+        let names = expression.cel.freeNames
+        guard names.contains("parameters") || names.contains("settings") else {
+            return false
+        }
+        var open: NamedValues = [:]
+        for name in names where !self.selections.contains(name) && !Self.fixedNames.contains(name) {
+            open.set(name, to: .unknown(CELUnknown("only the run can tell")))
+        }
+        return self.context.evaluate(expression, with: open).uncertainty == nil
+    }
+
+    private static let fixedNames: Set<String> = ["parameters", "settings", "cluster", "clusters"]
 
     private func list(_ expression: Expression) -> [CELValue]? {
         if case .list(let elements) = self.certainValue(of: expression) { elements } else { nil }

@@ -34,17 +34,17 @@ enum RegionWays {
             return (.zero, nil)
         }
         let hasJumpsBack = states.enumerated().contains { index, state in
-            state.next.contains { $0 <= index }
+            state.destinations.contains { $0 <= index }
         }
         guard !hasJumpsBack else {
-            let all = zip(states, times).reduce(Milliseconds.zero) { $0 + $1.1 * $1.0.maxVisits }
-            let longest = times.indices.max { times[$0] < times[$1] }
-            return (all, longest.map { states[$0].step })
+            let totals = zip(states, times).map { $1 * $0.maxVisits }
+            let longest = totals.indices.max { totals[$0] < totals[$1] }
+            return (totals.reduce(.zero, +), longest.map { states[$0].step })
         }
         var longest = [Milliseconds](repeating: .zero, count: states.count)
         var dominating = [Int](repeating: 0, count: states.count)
         for index in states.indices.reversed() {
-            let next = states[index].next.max { longest[$0] < longest[$1] }
+            let next = states[index].destinations.max { longest[$0] < longest[$1] }
             longest[index] = times[index] + (next.map { longest[$0] } ?? .zero)
             dominating[index] = index
             if let next, times[dominating[next]] > times[index] {
@@ -88,32 +88,19 @@ extension Plan {
 
     /// Whether a step leads back to one before it, somewhere.
     var jumpsBack: Bool {
-        self.states.contains { id, state in state.next.contains { $0 <= id.index } }
+        self.states.contains { id, state in state.destinations.contains { $0 <= id.index } }
     }
 }
 
 extension PlanState {
-    /// Where it goes on if nothing goes wrong.
-    var nextOnSuccess: [Destination] {
-        switch self.action {
-        case .choose(let action): action.branches.map(\.next) + [action.otherwise]
-        case .finish: []
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
-            [self.routes.succeeded]
-        }
-    }
-
-    /// The states of its region that it can lead to.
-    var next: [Int] {
-        var all: [Destination] = []
-        switch self.action {
-        case .choose(let action):
-            all = action.branches.map(\.next) + [action.otherwise] + (action.ifUnknown.map { [$0] } ?? [])
-        case .finish: return []
-        default: all.append(self.routes.succeeded)
-        }
-        all += [self.routes.failed, self.routes.timedOut, self.routes.refused]
-        all += self.routes.inDoubt.map { [$0] } ?? []
-        return all.compactMap { if case .state(let index) = $0 { index } else { nil } }
+    /// What decides whether it is walked, how often, and where it leads.
+    var forks: [Expression] {
+        let own: [Expression] =
+            switch self.action {
+            case .choose(let action): action.branches.map(\.when)
+            case .forEach(let action): [action.elements]
+            case .probe, .wait, .run, .request, .approve, .notify, .parallel, .call, .set, .pause, .finish: []
+            }
+        return [self.when].compactMap { $0 } + own
     }
 }

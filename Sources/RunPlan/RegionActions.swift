@@ -113,6 +113,16 @@ extension PlanAction {
 }
 
 extension PlanState {
+    /// Where it goes on if nothing goes wrong.
+    package var nextOnSuccess: [Destination] {
+        switch self.action {
+        case .choose(let action): action.branches.map(\.next) + [action.otherwise]
+        case .finish: []
+        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
+            [self.routes.succeeded]
+        }
+    }
+
     /// The lists of steps inside it, that of its undo last.
     package var regions: [RegionID] {
         self.action.regions + (self.undo.map { [$0] } ?? [])

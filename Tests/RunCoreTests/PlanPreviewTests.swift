@@ -197,4 +197,27 @@ import Testing
         let preview = PlanPreview(of: try PlanFixture.binding("runbook: r\n\(text)\n", calling: ["sub.yaml": sub]))
         #expect((.minutes(61) ..< .minutes(62)).contains(preview.longest))
     }
+
+    @Test func `each visit counts, for what it undoes and for which step takes longest`() throws {
+        let act = "run: { local: true, command: [act], effect: changes }"
+        let text = """
+            runbook: r
+            on_failure: undo
+            steps:
+              - { id: once, pause: 10m }
+              - id: loop
+                for_each: { as: n, in: "[1]" }
+                max_visits: 3
+                steps: [{ id: act, \(act), timeout: 5m, undo: { \(act), timeout: 1h } }]
+              - { id: check, \(act), timeout: 1s, max_visits: 3, if_failed: loop }
+            """
+        let preview = PlanPreview(of: try PlanFixture.binding(text))
+        #expect(preview.longest > .minutes(180) && preview.dominating == "loop")
+    }
+
+    @Test func `what follows an end that may be skipped counts`() throws {
+        let steps =
+            "  - { id: end, when: 'size(all) > 9', finish: { outcome: not_needed } }\n  - { id: rest, pause: 1h }"
+        #expect(try self.preview(steps).longest >= .minutes(60))
+    }
 }
