@@ -364,7 +364,8 @@ let package = Package(
         tests(
             "RunVerifier",
             [
-                "RunCore", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage",
+                "RunTestSupport", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "RunbookLanguage",
                 "RunbookCompiler", "CELExpressions",
             ]
         ),

@@ -174,6 +174,12 @@ package enum ResultTypes {
         [("name", .string), ("id", .string), ("datacenter", .string)]
     )
 
+    /// The fields of all that tells of the world or of the run.
+    package static let fieldNames = Set(
+        [node, tcp, http, zookeeper, kafka, tls, prometheus, dns, jmx, kubernetes, ssh, command, request, run]
+            .flatMap { $0.fields.map(\.name) }
+    )
+
     package static func record(_ name: String, _ fields: [(String, CELType)]) -> CELRecordType {
         CELRecordType(name, fields: fields.map { CELRecordType.Field($0.0, $0.1) })
     }

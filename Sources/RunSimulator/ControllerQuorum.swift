@@ -6,8 +6,7 @@ import RunVocabulary
 
 /// The KRaft controllers among a scenario's hosts, and whether they have a leader.
 ///
-/// They have one as long as a majority of them runs and is reached; whoever comes back has caught up at once. Their disks are out of this
-/// model's sight.
+/// They have one as long as a majority of them runs and is reached; whoever comes back beside one that has the log has caught up at once.
 struct ControllerQuorum: Hashable, Sendable {
     static let role = "kraft_controller"
 
@@ -36,6 +35,17 @@ struct ControllerQuorum: Hashable, Sendable {
         let lively = self.members.filter { hosts[$0].isLively }
         let leader = lively.first { hosts[$0].isFavoured } ?? lively.first
         return lively.count >= Inventory.quorum(voters: self.members.count) ? leader : nil
+    }
+
+    /// Whether the log is on no disk any more.
+    func hasLostLog(_ hosts: [PretendProcess]) -> Bool {
+        !self.isEmpty && self.members.allSatisfy { hosts[$0].hasLostLog }
+    }
+
+    /// Those that run with an empty disk beside one that has the log.
+    func catchingUp(_ hosts: [PretendProcess]) -> [Int] {
+        let lively = self.members.filter { hosts[$0].isLively }
+        return lively.allSatisfy { hosts[$0].hasLostLog } ? [] : lively.filter { hosts[$0].hasLostLog }
     }
 
     /// A quorum without a leader answers none of this.

@@ -15,6 +15,8 @@ struct PretendProcess: Hashable, Sendable {
     var isCut = false
     /// It is Kafka's controller while it runs, where otherwise the first one is.
     var isFavoured = false
+    /// Of a KRaft controller: its log was wiped, and it has not caught up since.
+    var hasLostLog = false
     /// Counts its lives, so that what was planned for an earlier one is recognised and dropped.
     private(set) var life = 0
 

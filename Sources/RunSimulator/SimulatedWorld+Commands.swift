@@ -105,7 +105,11 @@ extension SimulatedWorld {
         case .status, nil:
             if act.effectClass == .wipes {
                 let (hadZnodes, lost) = (self.ensemble.holdsItsZnodes, self.group.lost)
+                let hadLog = !self.controllers.hasLostLog(self.hosts)
                 self.wipe(place)
+                if hadLog, self.controllers.hasLostLog(self.hosts) {
+                    self.record([], ["no copy is left of the controllers' log"])
+                }
                 if hadZnodes, !self.ensemble.holdsItsZnodes {
                     self.record([], [Ensemble.loss])
                 }

@@ -167,6 +167,9 @@ package struct SimulatedWorld: Sendable {
             self.plan(.ensemble(plan), after: self.durations.election)
         }
         self.record(notes, [])
+        for index in self.hosts.contains(where: \.hasLostLog) ? self.controllers.catchingUp(self.hosts) : [] {
+            self.hosts[index].hasLostLog = false
+        }
     }
 
     mutating func record(_ notes: [String], _ harms: [String]) {
@@ -230,7 +233,7 @@ package struct SimulatedWorld: Sendable {
         switch place {
         case .member(let index): self.ensemble.members[index].tree = nil
         case .broker(let index): self.group.brokers[index].isEmptied = true
-        case .host: break
+        case .host(let index): self.hosts[index].hasLostLog = self.controllers.isMember(index)
         }
     }
 

@@ -77,7 +77,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(4, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a broker, in the same place: its disk was emptied, and it has not caught up since.
+    /// Of a broker or a KRaft controller, in the same place: its disk was emptied, and it has not caught up since.
     var isEmptied: Bool {
         get { self.isForked }
         set { self.isForked = newValue }

@@ -16,10 +16,10 @@ struct Decisions: Sendable {
     /// Steps with a look of whose answers not all combinations were tried.
     var cutShort: Set<StepName> = []
 
-    mutating func take(_ note: RunNote) {
+    mutating func take(_ note: RunNote, _ places: StepPlaces) {
         switch note {
-        case .left(let key, .skipped, _): self.skipped.insert(key.step)
-        case .chose(let key, let branch): self.chosen[key.step, default: []].insert(branch)
+        case .left(let key, .skipped, _): self.skipped.insert(places.step(key))
+        case .chose(let key, let branch): self.chosen[places.step(key), default: []].insert(branch)
         default: break
         }
     }

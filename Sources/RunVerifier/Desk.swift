@@ -113,17 +113,18 @@ struct Desk: Sendable {
         if case .started = event {
             self.hasBegun = true
         }
+        let isOpen = ending.map { self.machine.stepsUnderWay.contains($0.step) } ?? false
         let effects = try self.machine.handle(news)
         if case .ended(_, let report, _) = event, let act = ending {
-            let isWaitedFor = !effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
-            self.memory.end(act, report, isWaitedFor: isWaitedFor, rules)
+            let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
+            self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
         }
         if case .resumed = event {
             // The machine asks again for everything that it still wants, and decides anew what was not sent.
-            self.withdrawActs { _ in true }
+            self.withdrawActs(rules) { _ in true }
             self.asks = []
         }
-        self.memory.take(event, rules, &self.findings)
+        self.memory.take(news, rules)
         for index in effects.indices {
             self.take(effects[index], rules)
         }
@@ -227,9 +228,9 @@ struct Desk: Sendable {
     // MARK: Effects
 
     /// Acts that were decided, and not yet written down as begun.
-    private mutating func withdrawActs(where isMeant: (Act) -> Bool) {
+    private mutating func withdrawActs(_ rules: PropertyRules, where isMeant: (Act) -> Bool) {
         for case .act(let act) in self.asks where isMeant(act) {
-            self.memory.withdraw(act)
+            self.memory.withdraw(act, rules)
         }
         self.asks.removeAll { if case .act(let act) = $0 { isMeant(act) } else { false } }
     }
@@ -262,7 +263,7 @@ struct Desk: Sendable {
         case .note(let note):
             self.findings += self.memory.take(note, rules)
             if case .targetEnded(let step, let target, .cancelled, _) = note {
-                self.withdrawActs { $0.step == step && $0.target == target }
+                self.withdrawActs(rules) { $0.step == step && $0.target == target }
             }
         case .finish(let outcome, _):
             self.asks.removeAll()

@@ -300,7 +300,7 @@ struct DeskCard: Sendable {
             self.addEnding(.done, act, index, setting, needs: needs)
             self.drafts[self.drafts.count - 1].move = .printed(ask: index, text: text)
         }
-        for status in self.live.readsStatus(of: act.step.step) ? setting.oracle.otherStatuses(of: act) : [] {
+        for status in self.live.readsStatus(of: act.step.innermostName) ? setting.oracle.otherStatuses(of: act) : [] {
             let isDone = act.isDone(with: status)
             self.addEnding(isDone ? .done : .failed, act, index, setting, price: isDone ? 0 : Luck.fault, needs: needs)
             self.drafts[self.drafts.count - 1].move = .exited(ask: index, status: status)

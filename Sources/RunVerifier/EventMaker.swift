@@ -204,7 +204,7 @@ extension PropertyRules {
         seeing reports: [ProbeReport],
         trouble: () -> String
     ) -> [Finding] {
-        self.nevers.filter { $0.isAboutTruth && act.step.steps.contains($0.step) }.compactMap { never in
+        self.nevers.filter { $0.isAboutTruth && self.places.steps(act.step).contains($0.step) }.compactMap { never in
             switch machine.verdict(on: never.condition, seeing: reports) {
             case .holds: nil
             case .fails:

@@ -87,8 +87,8 @@ extension SearchPart {
         }
         var byStep: [StepName: Int] = [:]
         for (desk, count) in zip(self.desks, counts) {
-            if let step = desk.machine.stepsUnderWay.last?.step {
-                byStep[step, default: 0] += count
+            if let key = desk.machine.stepsUnderWay.last {
+                byStep[self.setting.properties.places.step(key), default: 0] += count
             }
         }
         return byStep

@@ -10,9 +10,18 @@ import RunVocabulary
 ///
 /// The conditions of waits are not looked at: whatever they read, a wait is tried with both of its ends.
 struct FixedReadings {
-    private static let constants: Set<String> = [
-        "elapsed", "observed_at", "latency", "stderr", "output_cut", "version", "reassigning", "subject", "issuer",
+    /// The fields that take every value here which a condition can tell apart, and those that are what the inventory says.
+    ///
+    /// A field of a result that is not among them counts as not varied, so that a new one cannot be overlooked.
+    private static let varied: Set<String> = [
+        "name", "host", "id", "datacenter", "rack", "data_dir", "log_dir", "roles", "voter", "labels", "broker_id",
+        "target", "answered", "serving", "open", "health", "problem", "outcome", "succeeded", "attempts", "step",
+        "mode", "zxid", "epoch", "data", "cluster_id", "node_count", "synced_followers", "quorum_size",
+        "controller", "alive_brokers", "quorum_leader", "synced_voters", "lag_seconds", "lag_messages",
+        "exit_status", "stdout", "status", "body", "json", "trusted", "days_left", "value", "values", "text",
+        "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts",
     ]
+    private static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
     private static let partitionCounts: Set<String> = ["under_replicated", "offline", "at_min_isr", "under_min_isr"]
 
     /// Of the largest cluster of brokers, which has one for each of them.

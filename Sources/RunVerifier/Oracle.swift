@@ -19,28 +19,27 @@ struct Oracle: Sendable {
     /// More combinations of answers than this are not tried for one look and one text.
     static let combinationLimit = 256
 
-    init(_ plan: Plan, prints: [String]) {
-        var numbers: [Int64] = []
-        var readsLag = false
-        for (_, state) in plan.states {
-            for text in state.conditions.map(\.text) {
-                readsLag = readsLag || text.contains("lag_seconds") || text.contains("lag_messages")
-                numbers += text.split { !$0.isNumber }.compactMap { Int64($0) }
-            }
-        }
+    init(_ binding: RunBinding, prints: [String]) {
+        let spelling = Spelling(binding)
+        let conditions = binding.plan.states.flatMap(\.state.conditions).map(spelling.text)
+        let lists = binding.plan.states.flatMap(\.state.lists).map(spelling.text)
         // 0 and 1, those that a condition names, and one that none does.
-        self.statuses = Self.statuses(named: plan.states.flatMap { $0.state.conditions.map(\.text) })
-        let web = plan.states.flatMap(\.state.conditions).map(\.text).filter { $0.contains(".status") }
-        let named = web.joined(separator: " ").split { !$0.isNumber }.compactMap { Int64($0) }.flatMap { [$0, $0 + 1] }
+        self.statuses = Self.statuses(named: conditions + lists)
+        let named = Self.numbers(in: (conditions + lists).filter { $0.contains(".status") }).flatMap { [$0, $0 + 1] }
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
-        self.lags = readsLag ? [0, (numbers.max() ?? 0) + 1] : [0]
-        self.readings = OracleReadings(plan.states.flatMap { $0.state.conditions.map(\.text) })
-        self.texts = Self.texts(comparedBy: plan, prints)
+        let readsLag = conditions.contains { $0.contains("lag_seconds") || $0.contains("lag_messages") }
+        self.lags = readsLag ? [0, (Self.numbers(in: conditions).max() ?? 0) + 1] : [0]
+        self.readings = OracleReadings(conditions)
+        self.texts = Self.texts(comparedIn: conditions + lists, prints)
     }
 
-    private static func texts(comparedBy plan: Plan, _ prints: [String]) -> [String] {
-        let expressions = plan.states.flatMap { $0.state.conditions + $0.state.lists }.map(\.text)
+    /// One more than each of them is a number, too.
+    private static func numbers(in texts: some Sequence<some StringProtocol>) -> [Int64] {
+        texts.flatMap { $0.split { !$0.isNumber }.compactMap { Int64($0) } }.filter { $0 < .max }
+    }
+
+    private static func texts(comparedIn expressions: [String], _ prints: [String]) -> [String] {
         let reading = expressions.filter { text in Self.textFields.contains { text.contains($0) } }
         let measuring = reading.filter { text in ["int(", "double("].contains { text.contains($0) } }
         let words = OracleReadings.words(in: reading) + OracleReadings.numbers(in: measuring).map { "\($0)" }
@@ -85,8 +84,10 @@ struct Oracle: Sendable {
             condition.split(separator: "exit_status", omittingEmptySubsequences: false).dropFirst()
         }
         for part in parts {
-            let number = part.drop { " =!<>".contains($0) }.prefix { $0.isASCII && $0.isNumber }
-            if let status = Int64(number), status < 255, !all.contains(status) {
+            let signs = part.prefix { " =!<>in[".contains($0) }
+            let named = self.numbers(in: [part.dropFirst(signs.count).prefix { $0.isNumber || ", ".contains($0) }])
+            let isOrder = signs.contains("<") || signs.contains(">")
+            for status in named + (isOrder ? named.map { $0 + 1 } : []) where status < 255 && !all.contains(status) {
                 all.append(status)
             }
         }

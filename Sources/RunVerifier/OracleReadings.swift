@@ -27,9 +27,8 @@ struct OracleReadings: Sendable {
         }
     }
 
-    /// Of the numbers in conditions, so many at most; beyond them only the least and the greatest are stepped over.
-    private static let numberLimit = 6
-    private static let wordLimit = 6
+    /// So many of the pods that are not ready have names.
+    private static let nameLimit = 6
 
     let certificates: Answers
     let queries: Answers
@@ -69,7 +68,7 @@ struct OracleReadings: Sendable {
         func facts(_ pods: Int64, ready: Int64, restarts: Int64 = 0, word: String = "Running") -> [String: Fact] {
             var facts: [String: Fact] = [
                 "pods": .int(pods), "ready_pods": .int(ready), "restarts": .int(restarts), "reason": .string(""),
-                "not_ready": .strings((ready..<pods).prefix(Self.numberLimit).map { "pod-\($0)" }),
+                "not_ready": .strings((ready..<pods).prefix(Self.nameLimit).map { "pod-\($0)" }),
             ]
             facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
             facts["phase"] = pods > 0 ? .string(word) : nil
@@ -112,10 +111,7 @@ struct OracleReadings: Sendable {
             numbers.formUnion(parts.compactMap { Double($0) })
             numbers.formUnion(parts.filter { condition.contains("-\($0)") }.compactMap { Double($0).map { -$0 } })
         }
-        var sorted = numbers.filter(\.isFinite).sorted()
-        if sorted.count > Self.numberLimit {
-            sorted = [sorted[0], sorted[sorted.count - 1]]
-        }
+        let sorted = numbers.filter(\.isFinite).sorted()
         let between = zip(sorted, sorted.dropFirst()).map { ($0 + $1) / 2 }
         let ends = [sorted.first.map { $0 - 1 }, sorted.last.map { $0 + 1 }].compactMap { $0 }
         return (sorted + between + ends).sorted()
@@ -138,7 +134,7 @@ struct OracleReadings: Sendable {
             for mark in ["'", "\""] as [Character] {
                 let parts = condition.split(separator: mark, omittingEmptySubsequences: false)
                 for word in stride(from: 1, to: parts.count - 1, by: 2).map({ String(parts[$0]) })
-                where !words.contains(word) && words.count < Self.wordLimit {
+                where !words.contains(word) {
                     words.append(word)
                 }
             }

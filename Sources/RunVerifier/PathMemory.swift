@@ -13,11 +13,11 @@ struct PathMemory: Hashable, Sendable {
         var target: NodeName?
 
         /// Scripts all have one summary: those of two steps are two commands.
-        func isAbout(_ act: Act) -> Bool {
-            if case .script = act.command, act.step.step != self.step {
+        func isAbout(_ act: Act, _ rules: PropertyRules) -> Bool {
+            if case .script = act.command, rules.places.step(act.step) != self.step {
                 return false
             }
-            return act.summary == self.summary
+            return act.summary == self.summary && act.target == self.target
         }
     }
 
@@ -33,7 +33,8 @@ struct PathMemory: Hashable, Sendable {
     private var channels: UInt64 = 0
     /// Somebody was told since the last step that looked or acted.
     private var isToldSinceWork = false
-    private var isGranted = false
+    /// The iterations in which people have said yes, which holds in no other one of the same loop; an empty text where it holds everywhere.
+    private var grants: [String] = []
     /// The last gate that was opened ended without a yes.
     private var isRefused = false
     private var isCancelled = false
@@ -48,9 +49,12 @@ struct PathMemory: Hashable, Sendable {
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: PropertyRules) {
         fingerprint.mix(self.succeeded & rules.bitsThatMatter(live))
         fingerprint.mix(self.channels)
-        let isGranted = self.isGranted && rules.canEndangerData(live)
+        let isGranted = !self.grants.isEmpty && rules.canEndangerData(live)
         let flags: UInt64 = (self.isToldSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
         fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
+        for grant in self.grants where isGranted && !grant.isEmpty {
+            fingerprint.mix(grant)
+        }
         for success in self.successes {
             fingerprint.mix(success.step.text)
             fingerprint.mix(success.iteration)
@@ -70,25 +74,26 @@ struct PathMemory: Hashable, Sendable {
 
     // MARK: What happens
 
-    mutating func take(_ event: Desk.Event, _ rules: PropertyRules, _ findings: inout [Finding]) {
+    mutating func take(_ event: RunEvent, _ rules: PropertyRules) {
         switch event {
-        case .cancelled: self.isCancelled = true
-        case .answer(_, let reports):
+        case .cancelRequested: self.isCancelled = true
+        case .probed(_, let reports, _), .observed(_, let reports, _):
             // Whoever looked at the target does not act blindly any more.
             self.doubts.removeAll { doubt in
                 reports.contains { $0.target == doubt.target && $0.facts.count > 1 }
             }
-        case .settled: self.doubts.removeAll()
-        case .started, .resumed, .began, .ended, .granted, .denied, .told, .timer, .limit, .deadline: break
+        case .settled(let key, let settlement, _):
+            self.doubts.removeAll { $0.step == rules.places.step(key) && $0.target == settlement.target }
+        case .started, .refused, .resumed, .began, .ended, .voted, .told, .clockReached, .triggerCleared: break
         }
     }
 
     /// An act was decided and never sent: the run gave it up, or the engine died before it.
-    mutating func withdraw(_ act: Act) {
+    mutating func withdraw(_ act: Act, _ rules: PropertyRules) {
         guard !self.underWay.isEmpty else {
             return
         }
-        for step in act.step.steps {
+        for step in rules.places.steps(act.step) {
             if let index = self.underWay.firstIndex(of: step) {
                 self.underWay.remove(at: index)
             }
@@ -99,20 +104,20 @@ struct PathMemory: Hashable, Sendable {
     ///
     /// When nobody waited for it any more, somebody has settled what became of it: then it leaves no new doubt.
     mutating func end(_ act: Act, _ report: CommandReport, isWaitedFor: Bool, _ rules: PropertyRules) {
-        self.withdraw(act)
+        self.withdraw(act, rules)
         guard case .inDoubt = report.ending, act.effectClass.changesTheWorld else {
             // The engine that is back has asked the target, and the receipt there says what became of it.
-            self.doubts.removeAll { $0.target == act.target && $0.isAbout(act) }
+            self.doubts.removeAll { $0.isAbout(act, rules) }
             return
         }
         guard isWaitedFor else {
             return
         }
         if act.repeating != .safe {
-            self.doubts.append(Doubt(step: act.step.step, summary: act.summary, target: act.target))
+            self.doubts.append(Doubt(step: rules.places.step(act.step), summary: act.summary, target: act.target))
         }
         for property in rules.plan.properties {
-            if case .afterInDoubt(let step, _) = property, act.step.steps.contains(step),
+            if case .afterInDoubt(let step, _) = property, rules.places.steps(act.step).contains(step),
                 !self.remediesDue.contains(step)
             {
                 self.remediesDue.append(step)
@@ -131,7 +136,7 @@ struct PathMemory: Hashable, Sendable {
     mutating func take(_ note: RunNote, _ rules: PropertyRules) -> [Finding] {
         switch note {
         case .entered(let key, _, _):
-            if self.isToldSinceWork, rules.role(of: key.step)?.isWork ?? false, !key.isFinal {
+            if self.isToldSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false, !key.isFinal {
                 self.isToldSinceWork = false
             }
             return self.judge(key, maySkip: false, rules)
@@ -148,7 +153,7 @@ struct PathMemory: Hashable, Sendable {
         guard !rules.orders.isEmpty, !key.isUndo else {
             return []
         }
-        let step = key.step
+        let step = rules.places.step(key)
         return rules.orders.filter { $0.then == step && $0.maySkip == maySkip }.compactMap { order in
             guard !self.hasSucceeded(order.first, before: step, at: key, rules) else {
                 return nil
@@ -173,7 +178,13 @@ struct PathMemory: Hashable, Sendable {
     }
 
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
-        guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: key.step) else {
+        let step = rules.places.step(key)
+        if self.grants.contains(where: { !$0.isEmpty && $0.hasPrefix("\(key)[") }) {
+            // What comes after a loop may rest on what was asked in it.
+            self.grants.removeAll { $0.hasPrefix("\(key)[") }
+            self.grant(in: key.iteration)
+        }
+        guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
             return
         }
         self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
@@ -182,12 +193,18 @@ struct PathMemory: Hashable, Sendable {
             return
         }
         self.succeeded |= role.bit
-        for order in rules.loops where order.first == key.step {
+        for order in rules.loops where order.first == step {
             self.successes.append(Success(step: order.first, iteration: key.iteration(of: order.loop)))
         }
-        self.isGranted = self.isGranted || role.isGate
-        for step in role.remedied {
-            self.remediesDue.removeAll { $0 == step }
+        if role.isGate {
+            self.grant(in: key.iteration)
+        }
+        self.remediesDue.removeAll(where: role.remedied.contains)
+    }
+
+    private mutating func grant(in iteration: String) {
+        if !self.grants.contains(where: iteration.hasPrefix) {
+            self.grants = (self.grants.filter { !$0.hasPrefix(iteration) } + [iteration]).sorted()
         }
     }
 
@@ -196,7 +213,7 @@ struct PathMemory: Hashable, Sendable {
     /// An act was decided: everything that must hold before one is judged here, on what the run knows.
     mutating func decide(_ act: Act, _ machine: RunMachine, _ rules: PropertyRules) -> [Finding] {
         var findings: [Finding] = []
-        let steps = act.step.steps
+        let steps = rules.places.steps(act.step)
         for never in rules.nevers where steps.contains(never.step) && !never.isAboutTruth {
             switch machine.evidence(for: never.condition) {
             case .holds: break
@@ -231,14 +248,15 @@ struct PathMemory: Hashable, Sendable {
                 break
             }
         }
-        if act.effectClass.endangersData, !self.isGranted {
-            let text = "nobody had approved anything before '\(act.summary)' (\(act.effectClass.rawValue))"
+        if act.effectClass.endangersData, !self.grants.contains(where: act.step.text.hasPrefix) {
+            let what = self.grants.isEmpty ? "anything" : "this iteration"
+            let text = "nobody had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo {
             let text = "those who were asked last had not agreed before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         }
-        if self.doubts.contains(where: { $0.target == act.target && $0.isAbout(act) }) {
+        if self.doubts.contains(where: { $0.isAbout(act, rules) }) {
             let text = "whether an earlier '\(act.summary)' had happened was in doubt, and nobody had looked"
             findings.append(Finding(property: .nothingIsRepeatedBlindly, text: text))
         }
@@ -285,13 +303,14 @@ extension PropertyRules {
 
     /// Whether what the run knows allows it to take this voter away.
     fileprivate func quorumFindings(_ act: Act, _ machine: RunMachine) -> [Finding] {
-        let inventory = self.inventory(of: machine)
-        guard let target = act.target, let node = inventory[target], node.isVoter, node.roles.contains("zookeeper"),
-            [.stops, .restarts, .wipes].contains(act.effectClass)
+        let inventory = machine.binding.inventory
+        guard let target = act.target, let node = inventory[target], node.isVoter,
+            [.stops, .restarts, .wipes].contains(act.effectClass),
+            let role = ["zookeeper", "kraft_controller"].first(where: node.roles.contains)
         else {
             return []
         }
-        let voters = inventory.nodes.filter { $0.roles.contains("zookeeper") && $0.isVoter }
+        let voters = inventory.nodes.filter { $0.roles.contains(role) && $0.isVoter }
         let known = voters.map { voter in machine.freshFacts(of: voter.name)?["serving"] }
         let serving = zip(voters, known).filter { $0.1 == .bool(true) }.map(\.0.name)
         let unknown = zip(voters, known).filter { $0.1 == nil }.map(\.0.name)
@@ -306,9 +325,5 @@ extension PropertyRules {
         let text =
             "\(act.summary) on \(target) leaves \(left) voters known to serve, and a quorum needs \(needed): \(seen)"
         return [Finding(property: .quorumIsNotBrokenByUs, text: text)]
-    }
-
-    private func inventory(of machine: RunMachine) -> Inventory {
-        machine.binding.inventory
     }
 }

@@ -1,18 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import CELExpressions
 import RunCore
 import RunPlan
 import RunVocabulary
 
 /// Which steps nobody comes to for want of a value that a proof does not vary.
 extension Plan {
-    /// The states behind a decision that reads a parameter or a setting, as far as nobody came to them: another value may lead there.
-    func statesBehindFixedValues(reached: Set<StepName>) -> Set<StateID> {
+    /// The states behind decisions that were come to, as far as nobody came to them: another value may lead there.
+    func states(behind decisions: Set<StateID>, unlessAmong reached: Set<StepName>) -> Set<StateID> {
         var found: Set<StateID> = []
         var waiting: [StateID] = []
-        for (id, state) in self.states where reached.contains(state.step) && state.decidesByFixedValue {
+        for (id, state) in self.states where reached.contains(state.step) && decisions.contains(id) {
             waiting += self.next(after: id, state)
         }
         while let id = waiting.popLast() {
@@ -28,21 +27,6 @@ extension Plan {
             self[region].states.indices.map { StateID(region: region, index: $0) }
         }
         return state.destinations.map { StateID(region: id.region, index: $0) } + inside
-    }
-}
-
-extension PlanState {
-    /// Whether where it leads depends on a value that is the same in all of a proof.
-    var decidesByFixedValue: Bool {
-        var expressions = [self.when].compactMap { $0 }
-        switch self.action {
-        case .choose(let action): expressions += action.branches.map(\.when)
-        case .forEach(let action): expressions.append(action.elements)
-        case .probe, .wait, .run, .request, .approve, .notify, .parallel, .call, .set, .pause, .finish: break
-        }
-        return expressions.contains { expression in
-            expression.cel.freeNames.contains { $0 == "parameters" || $0 == "settings" }
-        }
     }
 }
 

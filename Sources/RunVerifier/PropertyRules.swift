@@ -59,6 +59,7 @@ final class PropertyRules: Sendable {
         var remedied: [StepName] = []
     }
 
+    /// With the names that ``places`` gives to its steps.
     let plan: Plan
     /// Channels whose use is remembered, by bit.
     private let channels: [String]
@@ -76,9 +77,10 @@ final class PropertyRules: Sendable {
     /// Remembered steps that every path must have passed at its end.
     private let passed: UInt64
 
-    init(_ plan: Plan) {
+    init(_ walked: Plan) {
+        self.places = StepPlaces(walked)
+        let plan = self.places.plan
         self.plan = plan
-        self.places = StepPlaces(plan)
         let acts = plan.states.filter { $0.state.action.acting != nil }
         self.dangerous = acts.filter { $0.state.action.acting?.effect.endangersData ?? false }.map(\.id)
         self.kin = Dictionary(
@@ -207,53 +209,5 @@ extension PlanAction {
         case .probe, .wait, .run, .request, .approve, .call, .pause: true
         case .notify, .choose, .parallel, .forEach, .set, .finish: false
         }
-    }
-}
-
-extension StepKey {
-    /// The steps it stands in, outermost first, without iterations and visits: `start[2]/begin#2` is `start`, `begin`.
-    ///
-    /// What undoes a step is not the step.
-    var steps: [StepName] {
-        self.isUndo ? [] : self.names
-    }
-
-    /// What the keys of all steps begin with that are in the same iteration of the loop: `start[2]/`.
-    func iteration(of loop: StepName) -> String {
-        let count = (self.names.firstIndex(of: loop) ?? -1) + 1
-        return self.text.split(separator: "/").prefix(count).map { "\($0)/" }.joined()
-    }
-
-    /// Every part of it.
-    var names: [StepName] {
-        self.text.utf8.split(separator: UInt8(ascii: "/")).map { Self.name($0) }
-    }
-
-    private static func name(_ part: Substring.UTF8View) -> StepName {
-        let end = part.firstIndex { $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") } ?? part.endIndex
-        return StepName(String(Substring(part[..<end])))
-    }
-
-    /// The innermost of ``steps``; asked for at every step of the machine.
-    var step: StepName {
-        let text = self.text.utf8
-        let marks = text.withContiguousStorageIfAvailable { bytes in
-            bytes.contains { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") }
-        }
-        guard marks ?? true else {
-            return StepName(self.text)
-        }
-        let start = text.lastIndex(of: UInt8(ascii: "/")).map { text.index(after: $0) } ?? text.startIndex
-        return Self.name(text[start...])
-    }
-
-    /// Whether it undoes the step after which it is called.
-    var isUndo: Bool {
-        self.text.hasPrefix("undo/")
-    }
-
-    /// Whether it belongs to the list at the very end, which cleans up.
-    var isFinal: Bool {
-        self.text.hasPrefix("finally/")
     }
 }

@@ -57,7 +57,7 @@ extension VerificationReport {
         var lines = [
             "assumed   \(self.nodes) nodes in \(self.beginnings) beginnings; at most \(assumed.faults) faults, "
                 + "\(assumed.lies) wrong or missing answers, \(assumed.crashes) deaths of the engine, "
-                + "\(assumed.cancels) cancels; people say \(assumed.approvalWords)\(assumed.printWords)",
+                + "\(assumed.cancelWords); people say \(assumed.approvalWords)\(assumed.printWords)",
             "explored  \(self.exploration.states) states, \(self.exploration.transitions) transitions, "
                 + "\(self.exploration.desks) states of the run itself, \(self.exploration.worlds) of the cluster; "
                 + "\(rate) states a second, "
@@ -172,6 +172,10 @@ extension Assumptions {
     /// Nothing where nothing is assumed of it.
     fileprivate var printWords: String {
         self.prints.isEmpty ? "" : "; programs print nothing, \(self.prints.map { "'\($0)'" }.joined(separator: ", "))"
+    }
+
+    fileprivate var cancelWords: String {
+        "\(self.cancels) cancels" + (self.cancels == 0 ? "" : ", after which a run need tell nobody and pass no step")
     }
 
     fileprivate var approvalWords: String {

@@ -56,7 +56,7 @@ package struct VerificationReport: Sendable {
         self.values =
             verification.binding.shownParameters.map { "\($0.name)=\($0.text)" }
             + (plan.settings ?? []).map { "\($0.name)=\($0.value.text)" }
-        let vacuity = Vacuity(plan: plan, exploration: exploration)
+        let vacuity = Vacuity(verification, exploration)
         self.untried = exploration.isComplete ? vacuity.untried : []
         self.items = plan.properties.enumerated().map { index, property in
             Item(
@@ -69,7 +69,7 @@ package struct VerificationReport: Sendable {
             Item(
                 property: property,
                 text: property.text,
-                verdict: Self.verdict(on: property, verification.binding, exploration)
+                verdict: Self.verdict(on: property, verification.binding, vacuity)
             )
         }
         self.qualify(by: vacuity, verification)
@@ -96,7 +96,7 @@ package struct VerificationReport: Sendable {
                 self.items[index].verdict = .violated(reason: boundless, nil)
             } else if let first = bypasses.first {
                 self.items[index].verdict = .vacuous(reason: first.reason)
-                self.hasGap = self.hasGap || bypasses.contains { !$0.state.decidesByFixedValue }
+                self.hasGap = self.hasGap || bypasses.contains { !vacuity.foregone.contains($0.id) }
             } else if !fixed.isEmpty {
                 self.items[index].verdict = .narrowed(reason: "what is untried")
             }
@@ -142,12 +142,11 @@ package struct VerificationReport: Sendable {
         }
     }
 
-    private static func verdict(on property: Property, _ binding: RunBinding, _ exploration: Exploration) -> Verdict {
+    private static func verdict(on property: Property, _ binding: RunBinding, _ vacuity: Vacuity) -> Verdict {
+        let (plan, exploration) = (vacuity.plan, vacuity.exploration)
         guard property == .everyStepCanBeReached else {
             return self.verdict(property, exploration)
         }
-        let plan = binding.plan
-        let vacuity = Vacuity(plan: plan, exploration: exploration)
         let missing = plan.states.filter { !exploration.reached.contains($0.state.step) }
         let idle = vacuity.idle
         guard !missing.isEmpty || !idle.isEmpty else {
@@ -161,9 +160,9 @@ package struct VerificationReport: Sendable {
         }
         // One value of a parameter may leave out what another one needs.
         let isNarrowed = plan.parameters.contains { binding.parameters[$0.name] != $0.defaultValue }
-        let excused = plan.statesBehindFixedValues(reached: exploration.reached)
+        let excused = plan.states(behind: vacuity.foregone, unlessAmong: exploration.reached)
         let unreached = missing.filter { !isNarrowed && !excused.contains($0.id) && !$0.state.action.isWayOut }
-        let undecided = idle.filter { !isNarrowed && !$0.state.decidesByFixedValue }
+        let undecided = idle.filter { !isNarrowed && !vacuity.foregone.contains($0.id) }
         guard !unreached.isEmpty || !undecided.isEmpty else {
             let isAboutActs = (missing + idle).contains { vacuity.changes($0.state) }
             let gap = isAboutActs ? "; nothing is proved of what is done there" : ""

@@ -400,7 +400,9 @@ struct SearchPart: Sendable {
         var desk = desk
         desk.settle()
         for case .look(_, let order) in desk.asks where self.setting.oracle.isCutShort(order) {
-            self.decisions.cutShort.formUnion(desk.machine.stepsUnderWay.suffix(1).map(\.step))
+            self.decisions.cutShort.formUnion(
+                desk.machine.stepsUnderWay.suffix(1).map(self.setting.properties.places.step)
+            )
         }
         let card = DeskCard(of: desk, self.setting)
         let place = Place(
@@ -424,14 +426,15 @@ struct SearchPart: Sendable {
     }
 
     private mutating func observe(_ desk: Desk) {
+        let places = self.setting.properties.places
         for note in desk.notes {
-            self.decisions.take(note)
+            self.decisions.take(note, places)
             if case .entered(let key, _, _) = note, self.seenSteps.insert(key).inserted {
-                self.reached.insert(key.step)
+                self.reached.insert(places.step(key))
             }
         }
         for case .act(let act) in desk.asks where self.seenActs.insert(act.step).inserted {
-            self.acting.formUnion(act.step.steps + [act.step.step])
+            self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
         }
         if let outcome = desk.outcome {
             self.outcomes.insert(outcome)

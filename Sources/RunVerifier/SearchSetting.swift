@@ -59,7 +59,7 @@ final class SearchSetting: Sendable {
         self.rules = rules
         self.membersMask = rules.mask(rules.members)
         self.properties = properties
-        self.oracle = Oracle(binding.plan, prints: assumptions.prints)
+        self.oracle = Oracle(binding, prints: assumptions.prints)
         self.view = PlanRelevance(of: binding.plan)
         self.limited = limited
         self.limits = assumptions.packed
@@ -136,8 +136,7 @@ final class SearchSetting: Sendable {
                 findings.append(Finding(property: limit.property, text: "\(names) are down by our own doing"))
             }
         }
-        for index in self.rules.members + self.rules.brokers
-        where after[index].isHarmedByUs && !before[index].isHarmedByUs {
+        for index in self.rules.kinds.indices where after[index].isHarmedByUs && !before[index].isHarmedByUs {
             guard after[index].holdsData else {
                 let name = self.rules.name(index)
                 let text = "\(name) had data of which no other copy is left, and an act of ours wiped it"

@@ -5,40 +5,115 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Where each step stands: its line, and of a runbook that is called its name, for that is another file.
+/// Which step a key means, and where that stands: its line, and of a runbook that is called its name, for that is another file.
+///
+/// A runbook that is called may use the names of its caller. So its steps go by the calls that lead to them: `restart/look`.
 struct StepPlaces: Sendable {
     struct Spot: Hashable, Sendable {
         var runbook: String?
         var line: Int
     }
 
-    /// By the step that calls a runbook; those of the runbook itself have none.
-    private var spots: [StepName?: [StepName: Spot]] = [:]
+    /// With those names, for whoever judges a run; no machine can walk it.
+    private(set) var plan: Plan
+    private var spots: [StepName: Spot] = [:]
+    private var calls: Set<StepName> = []
 
     init(_ plan: Plan) {
+        self.plan = plan
         for region in [Plan.main, plan.onFailure, plan.finally].compactMap({ $0 }) {
-            self.add(region, of: plan, calledBy: nil, as: nil)
+            self.add(region, behind: "", of: nil)
         }
     }
 
-    private mutating func add(_ region: RegionID, of plan: Plan, calledBy caller: StepName?, as runbook: String?) {
-        for state in plan[region].states {
-            self.spots[caller, default: [:]][state.step] = Spot(runbook: runbook, line: state.place.line)
+    private mutating func add(_ region: RegionID, behind prefix: String, of runbook: String?) {
+        for (index, state) in self.plan[region].states.enumerated() {
+            let name = StepName(prefix + state.step.text)
+            self.plan.regions[region.index].states[index].step = name
+            self.spots[name] = Spot(runbook: runbook, line: state.place.line)
             for inside in state.action.regions {
                 if case .call(let action) = state.action {
-                    self.add(inside, of: plan, calledBy: state.step, as: action.runbook)
+                    self.calls.insert(name)
+                    self.add(inside, behind: "\(name)/", of: action.runbook)
                 } else {
-                    self.add(inside, of: plan, calledBy: caller, as: runbook)
+                    self.add(inside, behind: prefix, of: runbook)
                 }
             }
             if let undo = state.undo {
-                self.add(undo, of: plan, calledBy: caller, as: runbook)
+                self.add(undo, behind: prefix, of: runbook)
             }
         }
     }
 
     subscript(key: StepKey) -> Spot? {
-        let caller = key.names.dropLast().last { self.spots[$0] != nil }
-        return self.spots[caller]?[key.step]
+        self.spots[self.step(key)]
+    }
+
+    /// The step itself, or the one that it undoes.
+    func step(_ key: StepKey) -> StepName {
+        self.calls.isEmpty ? key.innermostName : self.names(key).last ?? key.innermostName
+    }
+
+    /// The step and those that it stands in, outermost first; what undoes a step is none of them.
+    func steps(_ key: StepKey) -> [StepName] {
+        key.isUndo ? [] : self.names(key)
+    }
+
+    private func names(_ key: StepKey) -> [StepName] {
+        var prefix = ""
+        return key.names.map { part in
+            let name = prefix.isEmpty ? part : StepName(prefix + part.text)
+            prefix = self.calls.contains(name) ? "\(name)/" : prefix
+            return name
+        }
+    }
+}
+
+extension StepKey {
+    /// Every part of it, without iterations and visits: `start[2]/begin#2` is `start`, `begin`.
+    fileprivate var names: [StepName] {
+        self.text.utf8.split(separator: UInt8(ascii: "/")).map { Self.name($0) }
+    }
+
+    private static func name(_ part: Substring.UTF8View) -> StepName {
+        let end = part.firstIndex { $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") } ?? part.endIndex
+        return StepName(String(Substring(part[..<end])))
+    }
+
+    /// What the step is called in its own runbook; asked for at every step of the machine.
+    var innermostName: StepName {
+        let text = self.text.utf8
+        let marks = text.withContiguousStorageIfAvailable { bytes in
+            bytes.contains { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") }
+        }
+        guard marks ?? true else {
+            return StepName(self.text)
+        }
+        let start = text.lastIndex(of: UInt8(ascii: "/")).map { text.index(after: $0) } ?? text.startIndex
+        return Self.name(text[start...])
+    }
+
+    /// What the keys of all steps begin with that are in the same iteration of the loop: `start[2]/`.
+    func iteration(of loop: StepName) -> String {
+        let count = (self.names.firstIndex(of: loop) ?? -1) + 1
+        return self.text.split(separator: "/").prefix(count).map { "\($0)/" }.joined()
+    }
+
+    /// The same of the innermost loop around it; empty outside of loops.
+    var iteration: String {
+        let parts = self.text.split(separator: "/").dropLast()
+        // Branches have names, and no name begins with a digit.
+        let last = parts.lastIndex { $0.drop { $0 != "[" }.dropFirst().first?.isNumber ?? false }
+        return last.map { parts[...$0].map { "\($0)/" }.joined() } ?? ""
+    }
+
+    /// Whether it undoes the step after which it is called.
+    var isUndo: Bool {
+        self.text.hasPrefix("undo/")
+    }
+
+    /// Whether it belongs to the list at the very end, which cleans up.
+    var isFinal: Bool {
+        self.text.hasPrefix("finally/")
     }
 }

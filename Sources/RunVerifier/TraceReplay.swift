@@ -230,7 +230,7 @@ struct TraceReplay {
     private mutating func tell(_ note: RunNote) {
         switch note {
         case .entered(let key, let verb, _):
-            self.path.append(key.step)
+            self.path.append(key.innermostName)
             self.entered[key] = self.now
             let importance = ["notify", "set", "finish", "choose", "pause"].contains(verb) ? 0 : 1
             self.say("\(verb) '\(key)'", line: self.line(of: key), importance: importance)

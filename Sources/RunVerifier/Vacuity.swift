@@ -9,6 +9,14 @@ import RunVocabulary
 struct Vacuity {
     let plan: Plan
     let exploration: Exploration
+    /// The steps at which parameters and settings alone decide a way, whatever happens in the run.
+    let foregone: Set<StateID>
+
+    init(_ verification: Verification, _ exploration: Exploration) {
+        self.plan = StepPlaces(verification.binding.plan).plan
+        self.exploration = exploration
+        self.foregone = verification.preview.foregone
+    }
 
     /// Steps that were come to and would change something, and never did.
     var idle: [(id: StateID, state: PlanState)] {
@@ -34,22 +42,27 @@ struct Vacuity {
     }
 
     /// The steps with a way that was never tried and passes by what a property rests on: it may hold only in the pretend world.
-    func bypasses(of property: Property) -> [(state: PlanState, reason: String)] {
+    func bypasses(of property: Property) -> [(id: StateID, reason: String)] {
         self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.compactMap { id, state in
             if self.rests(property, on: state), self.exploration.decisions.isNeverSkipped(state) {
-                return (state, "'\(state.step)' has a 'when', and was skipped on no path that was tried")
+                return (id, "'\(state.step)' has a 'when', and was skipped on no path that was tried")
             }
             let branch = self.exploration.decisions.untakenBranches(of: state).first {
                 self.mayBreak(property, from: id, to: $0.next)
             }
-            return branch.map { (state, "'\(state.step)' was left \($0.how) on no path that was tried") }
+            return branch.map { (id, "'\(state.step)' was left \($0.how) on no path that was tried") }
         }
     }
 
     /// Whether the arrows lead through a branch to what a property is about, and through nothing that it rests on.
     private func mayBreak(_ property: Property, from choice: StateID, to next: Int) -> Bool {
         let states = self.plan[choice.region].states
-        let guards = Set(states.indices.filter { self.plan.holds(in: states[$0]) { self.rests(property, on: $0) } })
+        let isTold = property == .aPersonIsTold
+        let guards = Set(
+            states.indices.filter { index in
+                self.plan.holds(in: states[index]) { isTold ? $0.tellsPeople : self.rests(property, on: $0) }
+            }
+        )
         func unguarded(from start: Int) -> Set<Int> {
             var (found, open) = (Set<Int>(), [start])
             while let index = open.popLast() {
@@ -57,11 +70,17 @@ struct Vacuity {
             }
             return found
         }
-        return !guards.isEmpty && unguarded(from: 0).contains(choice.index)
+        return (!guards.isEmpty || isTold && choice.region == Plan.main) && unguarded(from: 0).contains(choice.index)
             && unguarded(from: next).contains { self.isJudged(property, at: states[$0]) }
     }
 
     private func isJudged(_ property: Property, at state: PlanState) -> Bool {
+        if property == .aPersonIsTold {
+            guard case .finish(let outcome, _) = state.action, outcome == .failed || outcome == .escalated else {
+                return false
+            }
+            return !(self.plan.finally.map { self.plan[$0].states.contains(where: \.tellsPeople) } ?? false)
+        }
         guard case .own(let index) = property else {
             return self.plan.holds(in: state) { $0.action.acting?.effect.endangersData ?? false }
         }
@@ -125,6 +144,12 @@ struct Vacuity {
             }
         }
         return nil
+    }
+}
+
+extension PlanState {
+    fileprivate var tellsPeople: Bool {
+        if case .notify(let action) = self.action { !action.channels.isEmpty } else { false }
     }
 }
 

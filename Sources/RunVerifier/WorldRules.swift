@@ -242,6 +242,12 @@ struct WorldRules: Sendable {
                 world[index].role = .looking
             }
         }
+        // A controller has caught up as soon as it runs beside one that has the log.
+        if self.controllers.contains(where: { world[$0].isLively && !world[$0].isEmptied }) {
+            for index in self.controllers where self.keepsLog(index) && world[index].isLively {
+                world[index].isEmptied = false
+            }
+        }
     }
 
     // MARK: By bad luck
@@ -296,7 +302,7 @@ struct WorldRules: Sendable {
             let isLast = self.holdsLastCopy(index, world)
             self.stopByUs(index, &world)
             world[index].empty()
-            world[index].isEmptied = self.kinds[index] == .broker
+            world[index].isEmptied = self.kinds[index] == .broker || self.keepsLog(index)
             world[index].isHarmedByUs = world[index].isHarmedByUs || isLast
         case .reads, .movesData, .promotes, .fences, .changes: break
         }
@@ -314,8 +320,14 @@ struct WorldRules: Sendable {
                 && self.partitions(of: index).contains { replicas in
                     replicas.contains(index) && replicas.allSatisfy { $0 == index || world[$0].isEmptied }
                 }
-        case .host: return false
+        case .host:
+            return self.keepsLog(index) && self.controllers.allSatisfy { world[$0].isEmptied != ($0 == index) }
         }
+    }
+
+    /// Whether what its disk holds is the log of the KRaft controllers, and no partitions.
+    private func keepsLog(_ index: Int) -> Bool {
+        self.kinds[index] == .host && self.controllers.contains(index)
     }
 
     private func start(_ index: Int, _ world: inout AbstractWorld) {

@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunTestSupport
 import RunVerifier
 import RunVocabulary
 import Testing
@@ -115,5 +116,81 @@ import Testing
         )
         #expect(report.violated == [Property.everyPathEnds.text])
         #expect(report.boundless?.contains("'each'") == true)
+    }
+
+    @Test func `a step of a called runbook is not its caller's step of the same name`() throws {
+        let text = """
+            runbook: outer
+            targets: { brokers: { role: kafka_broker } }
+            properties: [{ before: { first: ask, then: promote } }]
+            steps:
+              - { id: inner, call: { runbook: inner } }
+              - { id: ask, \(Self.gate), if_refused: promote }
+              - { \(Self.promote) }
+            """
+        let plan = try PlanFixture.binding(
+            text,
+            calling: ["inner.yaml": "runbook: inner\nsteps: [{ id: ask, pause: 1s }]\n"]
+        ).plan
+        #expect(try Set(Prover().report(on: plan).violated).isSuperset(of: ["'ask' before 'promote'", Self.approved]))
+    }
+
+    @Test(arguments: [
+        ("int(r.stdout) > parameters.limit", true), ("r.exit_status == parameters.limit", true),
+        ("r.exit_status in [3, 4]", true), ("r.exit_status > 7", true),
+        ("!(r.stdout in ['a', 'b', 'c', 'd', 'e', 'f']) && r.stdout == 'g'", true),
+        ("int(r.stdout) > parameters.limit * 2", false),
+    ])
+    func `an act behind any answer is found, or nothing is proved`(condition: String, isFound: Bool) throws {
+        let steps = """
+              - { id: look, probe: { targets: "[brokers[0]]", ssh: { command: [say] } } }
+              - { \(Self.promote), when: "steps.look.results.exists(r, \(condition))" }
+            """
+        let head = "  brokers: { role: kafka_broker }\nparameters: { limit: { type: int, default: 90 } }"
+        let report = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(steps, head: head))
+        #expect(!report.isProved && report.violated.contains(Self.approved) == isFound)
+    }
+
+    @Test func `a way to give up that is never taken may tell nobody`() throws {
+        let differ = "{ when: 'steps.look.results[0].stdout != steps.look.results[1].stdout', next: end }"
+        let report = try Self.report(
+            "id: look, probe: { targets: brokers, ssh: { command: [say] } }",
+            "id: which, choose: [\(differ), { otherwise: done }]",
+            "id: done, finish: { outcome: succeeded }",
+            "id: end, finish: { outcome: failed }"
+        )
+        #expect(report.violated.isEmpty && !report.isProved)
+    }
+
+    @Test(arguments: [("n == 1", true), ("n > 0", false)])
+    func `a yes in one iteration is none in the next`(condition: String, isBroken: Bool) throws {
+        let steps = "steps: [{ id: ask, \(Self.gate), when: \(condition) }, { \(Self.promote) }]"
+        let after = "id: after, \(Self.act("[brokers[0]]", "promotes"))"
+        let report = try Self.report("id: each, for_each: { as: n, in: '[1, 2]' }, \(steps)", after)
+        #expect(report.violated.contains(Self.approved) == isBroken)
+    }
+
+    @Test func `controllers of KRaft have a quorum and data`() throws {
+        let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("controllers", "wipes")) }"
+        let text = Prover.runbook(steps, head: "  controllers: { role: kraft_controller }")
+        let report = try Prover(nodes: ["controllers": 3], begin: ["ensemble": [.up]]).report(on: text)
+        #expect(report.violated == [Property.quorumIsNotBrokenByUs.text, Property.noDataIsLostByUs.text])
+        #expect(report.areTracesReal)
+    }
+
+    @Test(arguments: ["protocol == 'TLSv1.2'", "names.size() > 0", "not_after > timestamp('2030-01-01T00:00:00Z')"])
+    func `a field that is not varied proves nothing`(condition: String) throws {
+        let report = try Self.report(
+            "id: look, probe: { tls: { address: 'a:1' } }",
+            "id: act, \(Self.act("[brokers[0]]")), require: \"brokers[0].serving || steps.look.results[0].\(condition)\""
+        )
+        #expect(!report.isProved)
+    }
+
+    @Test func `what a person has settled is in doubt no more, whatever comes late`() throws {
+        let act = Self.act("[brokers[0]]")
+        let steps = "  - { id: first, \(act) }\n  - { id: rest, pause: 1s }\n  - { id: second, \(act) }"
+        let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
+        #expect(try Prover(faults: 2, crashes: 1, begin: ["ensemble": [.up]]).report(on: text).violated == [])
     }
 }
