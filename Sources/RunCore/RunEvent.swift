@@ -156,3 +156,10 @@ package struct Delivery: Hashable, Sendable {
         self.failure = failure
     }
 }
+
+extension CommandReport {
+    /// Not a byte of it ran, and none ever will.
+    package var wasNeverSent: Bool {
+        if case .notSent = self.ending { true } else { false }
+    }
+}

@@ -133,7 +133,15 @@ extension Act {
 
     var shown: String {
         let attempt = self.attempt > 1 ? ", attempt \(self.attempt)" : ""
-        return "\(self.summary) to \(self.target?.text ?? "this machine")\(attempt)"
+        let around =
+            self.setting.environment.map { "\($0.name)=\($0.value)" }
+            + [
+                self.setting.directory.map { "in \($0)" },
+                self.setting.input.map { "reading \($0.value.debugDescription)" },
+            ]
+            .compactMap { $0 }
+        let setting = around.isEmpty ? "" : " (\(around.joined(separator: ", ")))"
+        return "\(self.summary)\(setting) to \(self.target?.text ?? "this machine")\(attempt)"
     }
 }
 

@@ -14,7 +14,7 @@ struct EvidenceBook {
     enum Key: Hashable {
         case look(NodeName)
         case question(ProbeOrder.Question, NodeName?)
-        case command(Act.Command, NodeName?)
+        case command(Act.Command, Act.Setting, NodeName?)
     }
 
     /// The commands sent so far, however often each.
@@ -170,12 +170,6 @@ extension EvidenceBook.History {
     }
 }
 
-extension CommandReport {
-    fileprivate var wasNeverSent: Bool {
-        if case .notSent = self.ending { true } else { false }
-    }
-}
-
 extension RunEffect {
     /// What an answer to it is found by, one for each target.
     var keys: [EvidenceBook.Key] {
@@ -184,7 +178,7 @@ extension RunEffect {
         case .probe(_, let order):
             order.targets.isEmpty
                 ? [.question(order.question, nil)] : order.targets.map { .question(order.question, $0) }
-        case .act(let act), .inquire(let act): [.command(act.command, act.target)]
+        case .act(let act), .inquire(let act): [.command(act.command, act.setting, act.target)]
         case .stop, .openGate, .closeGate, .tell, .note, .finish: []
         }
     }

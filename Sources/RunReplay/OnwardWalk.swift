@@ -223,7 +223,7 @@ struct OnwardWalk {
     }
 
     private mutating func end(_ act: Act, after history: EvidenceBook.History, _ askedAt: Instant) {
-        let key = EvidenceBook.Key.command(act.command, act.target)
+        let key = EvidenceBook.Key.command(act.command, act.setting, act.target)
         let moment = askedAt.elapsed(since: self.start)
         switch self.evidence.answer(to: key, after: history, at: moment, fresh: self.fresh) {
         case .missing(let reason): self.miss(act.step, "how it ends: \(act.shown)", reason)

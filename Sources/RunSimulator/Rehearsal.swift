@@ -431,7 +431,7 @@ package struct Rehearsal {
     }
 
     private func strayMishaps() -> [Diagnostic] {
-        let names = self.plan.states.map(\.state.step.text)
+        let names = self.plan.states.filter { $0.state.action.acting != nil }.map(\.state.step.text)
         return self.scenario.mishaps.compactMap(\.step).filter { !names.contains($0.value) }.map { step in
             .mishapOfNoStep(step.value, self.plan.runbook, at: step.span, known: names)
         }

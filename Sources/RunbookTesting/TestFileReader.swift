@@ -181,9 +181,9 @@ package struct TestFileReader {
         if isLeftOut || expectation?.isEmpty == true && self.mistakes.diagnostics.count == mistakesBefore {
             self.mistakes.report(.testExpectsNothing(name, at: span))
         }
-        let seed = fields.int("seed", in: 0...Int64.max).map { UInt64($0) } ?? 1
+        let seed = fields.int("seed", in: 0...(Int64.max - Self.seedLimit)).map { UInt64($0) } ?? 1
         let count = fields.int("seeds", in: 1...Self.seedLimit).map { UInt64($0) } ?? 1
-        guard var scenario = read, let expectation, seed <= UInt64(Int64.max) - count else {
+        guard var scenario = read, let expectation else {
             self.otherExpectations += expectation.map { [$0] } ?? []
             return nil
         }

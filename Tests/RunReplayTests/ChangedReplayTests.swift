@@ -160,4 +160,13 @@ import Testing
         #expect(json["missing"]?.arrayValue?.first?["step"]?.stringValue == "here")
         #expect(json["outcome"] == .null)
     }
+
+    @Test(arguments: ["stdin: other", "directory: /tmp", "env: { A: b }"])
+    func `a command in another setting is another command`(setting: String) async throws {
+        let replay = try await self.replay(
+            exchanging: "command: [local, act]",
+            for: "command: [local, act], \(setting)"
+        )
+        #expect(replay.gaps.first?.wanted.hasPrefix("how it ends: local act (") == true && replay.outcome == nil)
+    }
 }
