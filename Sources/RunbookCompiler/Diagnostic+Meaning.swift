@@ -373,8 +373,8 @@ extension ExpressionSyntax {
 extension Diagnostic {
     func meaningText(_ text: String) -> Diagnostic {
         var diagnostic = self
-        diagnostic.help = "a text has quotes of its own inside those of YAML: \"'\(text)'\""
-        diagnostic.slip = nil
+        let quoting = "a text has quotes of its own inside those of YAML: \"'\(text)'\""
+        diagnostic.help = self.slip.map { "\($0.help) Else \(quoting)" } ?? quoting
         return diagnostic
     }
 }

@@ -106,6 +106,12 @@ extension RunbookCompiler {
             if type != .error, type != .dyn, !type.fits(wanted) {
                 self.report(.wrongArgument(argument.value, is: type, wanted: parameter.kind, at: argument.span))
             }
+            if case .choice(let known) = parameter.kind,
+                let given = syntax.arguments.first(where: { $0.name.value == parameter.name })?.value,
+                case .literal(.string(let word))? = given.cel?.root.kind, !known.contains(word)
+            {
+                self.report(.unknownWord(word, for: parameter.name, at: given.span, known: known))
+            }
         }
         for parameter in plan.parameters where parameter.defaultValue == nil {
             if !syntax.arguments.contains(where: { $0.name.value == parameter.name }) {

@@ -57,11 +57,12 @@ extension RunbookCompiler {
         _ graph: StateGraph,
         except twins: Set<String>
     ) {
-        let unbounded = graph.cycles { steps[$0].maxVisits != nil }
+        let isBounded = steps.map { $0.maxVisits != nil || self.isUnreadable("max_visits", in: $0) }
+        let unbounded = graph.cycles { isBounded[$0] }
         var reported: Set<Int> = []
-        for index in states.indices where steps[index].maxVisits == nil {
+        for index in states.indices where !isBounded[index] {
             for target in (0..<graph.destinationCount(index)).map({ graph.destination(index, $0) })
-            where target <= index && steps[target].maxVisits == nil {
+            where target <= index && !isBounded[target] {
                 guard unbounded[target] == unbounded[index], !twins.contains(steps[target].name.value),
                     reported.insert(target).inserted
                 else {

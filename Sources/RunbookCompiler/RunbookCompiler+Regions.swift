@@ -193,8 +193,7 @@ extension RunbookCompiler {
                 self.report(.retryOfNever(at: syntax.span, repeating: run.repeating?.span))
             }
         case .request(let request):
-            let isRepeatable = self.isRepeatable(request)
-            if !isRepeatable {
+            if !self.isRepeatable(request), !self.isUnreadable("repeat", in: step) {
                 self.report(.retryOfNever(at: syntax.span, repeating: request.repeating?.span ?? step.verbSpan))
             }
         case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish, .invalid:

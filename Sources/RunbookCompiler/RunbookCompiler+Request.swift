@@ -20,7 +20,7 @@ extension RunbookCompiler {
             self.report(.unknownWord(method, for: "method", at: written.span, known: known))
         }
         let reads = Self.methods[method] ?? false
-        if !reads, syntax.effect == nil, Self.methods[method] != nil {
+        if !reads, syntax.effect == nil, Self.methods[method] != nil, !self.isUnreadable("effect", in: step) {
             self.report(.missingEffect(at: step.verbSpan))
         }
         let effect = syntax.effect?.value ?? (reads ? .reads : .changes)

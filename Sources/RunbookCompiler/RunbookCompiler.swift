@@ -59,8 +59,8 @@ package struct RunbookCompiler {
 
     /// Compiles a runbook and those that it calls, which the loader finds.
     ///
-    /// Their mistakes are among the diagnostics, with the places in their files. Where something is wrong, earlier mistakes included, advice is
-    /// given on single commands alone: what an expert says of their order could be wrong when the rest is mended.
+    /// Their mistakes are among the diagnostics, with the places in their files. Where something is wrong, earlier mistakes included, only such
+    /// advice is given as will still be right when that is mended.
     static func compile(
         _ syntax: RunbookSyntax,
         path: String,
@@ -92,6 +92,11 @@ package struct RunbookCompiler {
 
     mutating func report(_ diagnostic: Diagnostic) {
         self.diagnostics.append(diagnostic)
+    }
+
+    /// Whether the value of a key in the step could not be read, which has been reported: it is then neither there nor missing.
+    func isUnreadable(_ key: String, in step: StepSyntax) -> Bool {
+        self.earlier.contains { step.span.contains($0.span) && $0.message.contains("'\(key)'") }
     }
 
     /// The plan, and which of its lists are this runbook's own.
@@ -163,7 +168,7 @@ package struct RunbookCompiler {
             stepUse: self.stepUse,
             warnings: self.diagnostics
         )
-        self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.aboutCommands(outside: errors)
+        self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)
     }
 
     // MARK: Head

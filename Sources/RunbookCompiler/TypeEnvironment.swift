@@ -378,7 +378,7 @@ enum ProbeResult: Hashable, CaseIterable {
 }
 
 extension StepSyntax {
-    fileprivate var targets: ExpressionSyntax? {
+    var targets: ExpressionSyntax? {
         switch self.verb {
         case .probe(let probe): probe.targets?.nodes
         case .wait(let wait): wait.targets?.nodes

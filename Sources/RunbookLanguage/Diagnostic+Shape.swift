@@ -13,9 +13,25 @@ extension Diagnostic {
             severity: .error,
             message: isNumber ? "'\(text)' has no unit" : "'\(text)' is no duration",
             span: span,
-            help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s"
+            help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s",
+            slip: self.shortened(text).flatMap { $0 == text ? nil : Slip(written: text, meant: $0) }
         )
     }
+
+    /// `5 minutes` as `5m`.
+    private static func shortened(_ text: String) -> String? {
+        let number = text.prefix { $0.isASCII && $0.isNumber }
+        let word = text.dropFirst(number.count).drop { $0 == " " }.lowercased()
+        let unit = Self.unitWords.first {
+            $0.contains(word) || word.last == "s" && $0.dropFirst().contains(String(word.dropLast()))
+        }
+        return number.isEmpty ? nil : unit.map { number + $0[0] }
+    }
+
+    private static let unitWords = [
+        ["ms", "msec", "millisecond"], ["s", "sec", "second"], ["m", "min", "minute"], ["h", "hr", "hour"],
+        ["d", "day"],
+    ]
 
     package static func secretSetting(_ name: String, at span: SourceSpan) -> Self {
         Self(

@@ -13,6 +13,11 @@ package enum BecomeSyntax: Sendable {
 extension RunbookParser {
     func become(_ node: YAMLNode, _ reader: MappingReader) -> Spanned<BecomeSyntax>? {
         guard node.mapping != nil else {
+            if case .bool? = node.scalar?.resolved {
+                let help = "say who runs the command: become: root, or become: none for the user that logs in"
+                self.sink.report(.wrongShape("'become'", needed: "a user", found: node, help: help))
+                return nil
+            }
             return reader.text(node, "become").map { text in
                 Spanned(text.value == "none" ? .none : .user(text.value, receipts: nil), at: text.span)
             }

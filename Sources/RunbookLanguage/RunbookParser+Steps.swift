@@ -156,7 +156,13 @@ extension RunbookParser {
         default: break
         }
         let pause = word == "wait" ? body.spannedText.flatMap { Milliseconds(text: $0.value) } : nil
-        let help = pause.map { "'wait' looks until something is so; write 'pause: \($0)' to let time pass" }
+        var help = pause.map { "'wait' looks until something is so; write 'pause: \($0)' to let time pass" }
+        if body.scalar?.isNull ?? false {
+            // They are known now, and so no mistakes of their own.
+            let beside = step.pairs(of: step.unknownKeys.filter { !Self.commonKeys.contains($0) })
+            let keys = beside.map { "'\($0.key.text)'" }.joined(separator: ", ")
+            help = beside.isEmpty ? nil : "indent what belongs to it: \(keys)"
+        }
         guard var reader = MappingReader(body, kind: "", name: word, sink: self.sink, help: help ?? Self.examples[word])
         else {
             return nil

@@ -31,6 +31,18 @@ extension Sequence<Diagnostic> {
             {
                 continue
             }
+            // What a merge would have brought is not missing.
+            if [103, 112].contains(diagnostic.code.number),
+                syntax.contains(where: { $0.code.number == 16 && diagnostic.span.contains($0.span) })
+            {
+                continue
+            }
+            // 'steps.look-first' reads as a difference.
+            if diagnostic.code.number == 303, let last, lost.explains(last), last.missesStep,
+                diagnostic.span.start.offset == last.span.end.offset + 1
+            {
+                continue
+            }
             // Two steps run into one another have two titles, too.
             if diagnostic.code.number == 13, crowded.contains(where: { diagnostic.isCrowded(by: $0) }) {
                 continue

@@ -12,6 +12,7 @@ package enum DidYouMean {
     ///
     /// The first that can be meant is.
     private static let synonyms: [String: [String]] = [
+        "params": ["parameters", "with"], "inputs": ["parameters"],
         "action": ["do"], "approvers": ["from"], "assert": ["require"], "body": ["message"],
         "catch": ["on_failure", "if_failed"], "check": ["probe"], "cmd": ["command"], "concurrency": ["serial"],
         "condition": ["when"], "default": ["otherwise"], "delay": ["initial"], "description": ["title"],

@@ -8,7 +8,7 @@ import Testing
 /// Quorum arithmetic: how many members are down because of us.
 @Suite struct MarginRuleTests {
     private static let help =
-        "start each again and wait until it serves before the next is stopped, or let 'require' hold it to what the others can bear"
+        "start each again and wait until it serves before the next is stopped, or 'require' that more than a quorum serves ('>', not '>=')"
 
     private static func act(_ name: String, _ verb: String, _ targets: String) -> String {
         "  - id: \(name)\n    run: { targets: \"\(targets)\", service: zookeeper, do: \(verb) }\n"

@@ -230,4 +230,31 @@ import Testing
             )
         )
     }
+
+    @Test(arguments: [
+        (101, "steps:\n  - id: a\n    run:\n    local: true\n    command: [x]\n    effect: reads"),
+        (104, "steps: [{ id: a, request: { url: 'http://a', method: POST, effect: change } }]"),
+        (
+            104,
+            "steps: [{ id: a, request: { url: 'http://a', effect: changes, repeat: save }, retry: { attempts: 2 } }]"
+        ),
+        (101, "steps: [{ id: a, pause: 1s, max_visits: many, next: a }]"),
+        (101, "steps: [{ id: a, run: { local: true, command: [x], effect: reads, become: true } }]"),
+        (108, "steps: [{ id: a-b, pause: 1s }, { id: c, when: steps.a-b.succeeded, pause: 1s }]"),
+        (102, "params: { a: { type: bool } }\nsteps: [{ id: a, when: parameters.a, pause: 1s }]"),
+        (16, "steps:\n  - &x { id: a, pause: 1s }\n  - { <<: *x, id: b }"),
+    ])
+    func `what could not be read is not missed elsewhere`(code: UInt16, text: String) {
+        let errors = CheckedRunbook(path: "r.yaml", text: "runbook: r\n\(text)\n").diagnostics
+        #expect(errors.filter { $0.severity == .error }.map(\.code.number) == [code])
+    }
+
+    @Test(arguments: [("5 minutes", "5m"), ("10 secs", "10s"), ("2hr", "2h"), ("5 mss", nil), ("soon", nil)])
+    func `a duration in words has its short form as a cure`(written: String, meant: String?) {
+        let checked = CheckedRunbook(
+            path: "r.yaml",
+            text: "runbook: r\ndeadline: \(written)\nsteps: [{ id: a, pause: 1s }]\n"
+        )
+        #expect(checked.diagnostics.map(\.slip?.meant) == [meant])
+    }
 }

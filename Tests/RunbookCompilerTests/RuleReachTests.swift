@@ -17,11 +17,40 @@ import Testing
 
     private static func codes(_ steps: [String]) -> [UInt16] {
         let lines = steps.enumerated().map { "  - { id: s\($0), \($1) }\n" }.joined()
-        let text = "runbook: r\ntargets: { zk: { role: zookeeper } }\non_failure: undo\nsteps:\n" + lines
+        let text =
+            "runbook: r\ntargets: { zk: { role: zookeeper }, brokers: { role: kafka_broker } }\non_failure: undo\nsteps:\n"
+            + lines
         return CheckedRunbook(path: "r.yaml", text: text).diagnostics.map(\.code.number)
     }
 
+    /// A loop that restarts members and waits for each, with one thing in it exchanged.
+    private static func roll(_ old: String, _ new: String) -> [String] {
+        let text = """
+            for_each: { as: n, in: "zk.sortBy(m, m.mode == 'leader')" }, steps: [\
+            { id: act, run: { targets: "[n]", \(self.restart) }, timeout: 6m }, \
+            { id: back, wait: { targets: '[n]', zookeeper: { ask: [srvr] }, until: result.serving }, timeout: 5m }, \
+            { id: rest, pause: 1s }]
+            """
+        return [text.replacing(old, with: new)]
+    }
+
+    private static let ask = "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }"
+    private static let stop = "run: { targets: zk, service: zookeeper, do: stop }"
+    private static let wipe = "run: { targets: '[zk[0]]', command: [rm, -rf, /data], effect: wipes }"
+
     private static let cases: [(UInt16, [String])] = [
+        (411, roll("as: n", "as: n, serial: 10%")),
+        (412, roll("5m", "5m, if_timed_out: rest")), (412, roll("6m", "6m, if_failed: rest")),
+        (414, roll("6m", "6m, next: rest, if_failed: back")), (414, roll("'[n]'", "'[zk[0]]'")),
+        (414, roll("result.serving", "'true'")), (417, roll("==", "!=")),
+        (412, ["when: zk.servng, pause: 1s"] + roll("5m", "5m, if_timed_out: rest")),
+        (416, ["\(stop), require: \"cluster.name == 'prod'\""]),
+        (416, ["\(stop), require: 'size(zk.filter(n, n.serving)) >= quorum(zk)'"]),
+        (
+            420,
+            [ask, "run: { targets: brokers, script: 'tar cf /b.tar /data && tar tf /b.tar', effect: changes }", wipe]
+        ),
+        (430, ["probe: { targets: zk, http: { port: admin, path: /commands/ruok } }"]),
         (402, ["\(change), undo: { \(reading("rm -rf /var/lib/zookeeper")) }"]),
         (402, [reading("find /var/lib/kafka | xargs rm -rf")]),
         (402, [reading("kafka-leader-election.sh --election-type=UNCLEAN")]),
@@ -39,10 +68,19 @@ import Testing
     }
 
     @Test(arguments: [
-        "find /tmp/scratch | xargs rm -rf", "command -v reboot",
+        "find /tmp/scratch | xargs rm -rf", "command -v reboot", "grep -c ruok zoo.cfg",
+        "kubectl delete pvc x --dry-run=client", "cat <<EOF\n\n    reboot is needed\n\n    EOF",
         "grep unclean.leader.election.enable=true server.properties",
     ])
     func `what is harmless is not spoken of`(script: String) {
         #expect(Self.codes(["\(Self.change), undo: { \(Self.change) }", Self.reading(script)]) == [])
+    }
+
+    @Test func `what keeps to the rules is not spoken of`() {
+        let tolerant = Self.roll("pause: 1s", "probe: { targets: zk, tcp: { port: 1 } }")
+        let careful = ["\(Self.stop), require: 'size(zk.filter(n, n.serving)) > quorum(zk)'"]
+        for steps in [Self.roll("6m", "6m, if_failed: back"), tolerant, careful] {
+            #expect(!Self.codes(steps).contains { (410...417).contains($0) }, "\(steps)")
+        }
     }
 }

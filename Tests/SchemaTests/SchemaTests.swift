@@ -151,6 +151,7 @@ import Testing
             words(RepeatPolicy.self), ["all", "any"], words(ApproveAction.Silence.self), words(Retry.Backoff.self),
             words(BecomeMethod.self), words(ApprovalAnswer.self), words(NodeBeginning.self),
             words(DNSAddressType.self), words(AlertSyntax.CatchUp.self), ["undo"],
+            ["GET", "HEAD"], ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],
             // No step cancels its run.
             words(RunOutcome.self).filter { $0 != RunOutcome.cancelled.rawValue },
             // A setting is no secret.

@@ -208,7 +208,7 @@ enum CommandRules {
     /// `ruok` is answered by a process that serves nobody.
     private static func areYouOkay(_ act: RuleRegion.Act) -> [Diagnostic] {
         guard act.holds(self.areYouOkayWord),
-            let command = act.commands.first(where: { $0.words.text.holds(self.areYouOkayWord) })
+            let command = act.commands.first(where: { self.asksWhetherOkay($0.words) })
         else {
             return []
         }
@@ -217,17 +217,19 @@ enum CommandRules {
 
     /// The same in a probe; where the step asks already, that has been said.
     private static func areYouOkay(_ step: StepSyntax) -> [Diagnostic] {
-        let commands = step.probedCommands
-        guard !commands.isEmpty else {
+        if case .run(let run) = step.verb, run.commands.contains(where: { self.asksWhetherOkay($0.words) }) {
             return []
         }
-        if case .run(let run) = step.verb, run.commands.contains(where: { $0.words.text.holds(self.areYouOkayWord) }) {
-            return []
+        let command = step.probedCommands.lazy.flatMap { RunSyntax.commands(in: $0) }.first {
+            self.asksWhetherOkay($0.words)
         }
-        let found = commands.lazy.flatMap { RunSyntax.commands(in: $0) }.first { command in
-            command.words.text.holds(self.areYouOkayWord)
-        }
-        return found.map { [self.onlyRuns(at: $0.span)] } ?? []
+        let page = step.probedPages.first { $0.text.hasSuffix("/ruok") }
+        return (command?.span ?? page?.span).map { [self.onlyRuns(at: $0)] } ?? []
+    }
+
+    /// Who searches for the word does not send it.
+    private static func asksWhetherOkay(_ words: [ShellWord]) -> Bool {
+        words.text.holds(self.areYouOkayWord) && !["grep", "sed", "awk"].contains(words.first?.text)
     }
 
     private static func onlyRuns(at span: SourceSpan) -> Diagnostic {
@@ -295,22 +297,23 @@ extension RequestSyntax {
 extension StepSyntax {
     /// The words of what its probes run over SSH.
     var probedCommands: [[TemplateSyntax]] {
-        var found: [[TemplateSyntax]] = []
-        if case .ssh(let words)? = self.verify?.probe {
-            found.append(words)
-        }
-        switch self.verb {
-        case .probe(let probe):
-            if case .ssh(let words)? = probe.probe {
-                found.append(words)
+        self.probes.compactMap { if case .ssh(let words) = $0 { words } else { nil } }
+    }
+
+    /// The addresses and paths that it asks for over HTTP.
+    var probedPages: [TemplateSyntax] {
+        self.probes.compactMap { if case .http(let url, _, let path, _) = $0 { url ?? path } else { nil } }
+    }
+
+    /// That of its `verify`, and its own.
+    var probes: [ProbeKindSyntax] {
+        let own: ProbeKindSyntax? =
+            switch self.verb {
+            case .probe(let probe): probe.probe
+            case .wait(let wait): wait.probe
+            default: nil
             }
-        case .wait(let wait):
-            if case .ssh(let words)? = wait.probe {
-                found.append(words)
-            }
-        default: break
-        }
-        return found
+        return own == nil && self.verify == nil ? [] : [self.verify?.probe, own].compactMap { $0 }
     }
 }
 

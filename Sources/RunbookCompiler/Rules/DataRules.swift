@@ -47,10 +47,13 @@ enum DataRules {
         let isChecked = copies.contains { copy in
             Self.isChecked(copy) || region.acts.contains { Self.reads(copy, in: $0, before: wipes) }
         }
-        let indices = Set(own.map(\.index))
-        let unsaved = region.reachable { indices.contains($0) }
+        /// By the copies that count: mostly they are the same for all.
+        var unsaved: [Set<Int>: StateSet] = [:]
         return wipes.compactMap { act in
-            let isSaved = region.loop == nil ? !unsaved.contains(act.index) : !copies.isEmpty
+            let near = copies.filter { !Self.isElsewhere($0, than: act, rules) }
+            let indices = Set(near.map(\.index))
+            unsaved[indices] = unsaved[indices] ?? region.reachable { indices.contains($0) }
+            let isSaved = region.loop == nil ? unsaved[indices]?.contains(act.index) == false : !near.isEmpty
             guard isSaved else {
                 return .advice(
                     Code(420),
@@ -72,6 +75,16 @@ enum DataRules {
         }
     }
 
+    /// Whether the copy is of what lies on nodes of another role: its programs reach no other host.
+    private static func isElsewhere(_ copy: RuleRegion.Act, than wipe: RuleRegion.Act, _ rules: ExpertRules) -> Bool {
+        let roles = [copy, wipe].map { act in
+            let names = act.known.origins(of: act.nodes)
+            return Set(rules.syntax.selections.filter { names.contains($0.name.value) }.compactMap(\.role?.value))
+        }
+        return !roles[0].isEmpty && !roles[1].isEmpty && roles[0].isDisjoint(with: roles[1])
+            && copy.commands.allSatisfy { ["tar", "cp", "mkdir", "set", "sha256sum", "cmp"].contains($0.program) }
+    }
+
     /// Data that is renamed is not gone.
     static func keepsData(_ syntax: RunSyntax) -> Bool {
         let commands = syntax.commands.compactMap { command in
@@ -90,7 +103,7 @@ enum DataRules {
                 return false
             }
             return programs.contains(program) || program.contains("backup") || program.contains("snapshot")
-        } || name.hasPrefix("back_up") || name.contains("backup")
+        } || act.effect != .reads && (name.hasPrefix("back_up") || name.contains("backup"))
     }
 
     /// `tar tzf FILE` makes no copy.

@@ -66,7 +66,8 @@ struct EvidenceRules {
                     Code(463),
                     "'\(late)' has not run when '\(step.name.value)' asks for it, and what it would have seen is unknown",
                     at: condition.span,
-                    help: "put '\(late)' before '\(step.name.value)'"
+                    help: late == step.name.value
+                        ? "name a step that stands before it" : "put '\(late)' before '\(step.name.value)'"
                 )
             }
         }

@@ -90,17 +90,26 @@ struct ExpertRules {
         return found
     }
 
-    /// What can be said of commands whatever else is wrong: nothing of steps that have an error themselves.
-    func aboutCommands(outside errors: [Diagnostic]) -> [Diagnostic] {
+    /// What can be said whatever else is wrong: nothing of steps that have an error themselves.
+    ///
+    /// A wrong name or type in an expression, and a wrong duration, leave steps and arrows as they are, so that their order can be judged, too.
+    func diagnostics(outside errors: [Diagnostic]) -> [Diagnostic] {
         let places = errors.lazy.map(\.span).filter { $0.isInFile(of: self.syntax.name.span) }.map(\.start.offset)
             .sorted()
-        let regions = (self.regions() + self.undoings).map { region in
-            region.keeping { step in
-                let next = places.partitioningIndex { $0 >= step.span.start.offset }
-                return next == places.endIndex || places[next] >= step.span.end.offset
-            }
+        func isRight(_ step: StepSyntax) -> Bool {
+            let next = places.partitioningIndex { $0 >= step.span.start.offset }
+            return next == places.endIndex || places[next] >= step.span.end.offset
         }
-        return self.aboutSingleSteps(in: regions)
+        let regions = self.regions()
+        let found = self.aboutSingleSteps(in: (regions + self.undoings).map { $0.keeping(isRight) })
+        guard errors.allSatisfy({ $0.code.number == 105 || (303...311).contains($0.code.number) }) else {
+            return found
+        }
+        let wrong = regions.flatMap(\.steps).filter { !isRight($0) && !$0.holdsSteps }
+        let margins = MarginRules.check(regions, self)
+        let ofOrder = margins + OrderRules(self.after(margins)).check(regions) + DataRules.check(regions, self)
+        let all = found + ofOrder + QuorumRules.check(regions, self.after(ofOrder))
+        return all.filter { advice in !wrong.contains { $0.span.contains(advice.span) } }
     }
 
     private func aboutSingleSteps(in regions: [RuleRegion]) -> [Diagnostic] {
@@ -183,6 +192,14 @@ struct ExpertRules {
     }
 
     private static let services = ["zookeeper": "zookeeper", "kafka_broker": "kafka"]
+}
+
+extension StepSyntax {
+    fileprivate var holdsSteps: Bool {
+        var holds = false
+        self.eachList { _ in holds = true }
+        return holds
+    }
 }
 
 extension Diagnostic {

@@ -291,7 +291,8 @@ struct KnownCommand: Hashable, Sendable {
         let words = rest.indices.filter { index in
             !rest[index].hasPrefix("-") && !(index > 0 && options.contains(rest[index - 1]))
         }.map { rest[$0] }
-        guard let verb = words.first else {
+        guard let verb = words.first, !rest.contains(where: { $0.hasPrefix("--dry-run") && $0 != "--dry-run=none" })
+        else {
             return nil
         }
         let kind = words.dropFirst().first.map { $0.split(separator: "/").first.map(String.init) ?? $0 } ?? ""

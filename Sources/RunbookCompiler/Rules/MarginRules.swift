@@ -10,7 +10,7 @@ import RunbookSource
 /// Members of a quorum that are stopped, and of which none is started again before the next.
 ///
 /// How many members there are stands in the configuration. The smallest ensemble that bears a loss has three and bears one, so the second
-/// that is down because of us is told, and whoever has more of them can answer it. Under a `require` each is stopped only if the others serve.
+/// that is down because of us is told, and whoever has more of them can answer it. Under a `require` that asks for more than a quorum each is stopped only if the others serve.
 enum MarginRules {
     /// Of one list of steps; what more there are is not compared.
     private static let mostStops = 20
@@ -29,7 +29,7 @@ enum MarginRules {
 
         /// Nothing for what is no stop of members, or says itself when it is refused.
         init?(_ act: RuleRegion.Act, in region: RuleRegion, _ members: Set<String>, _ rules: ExpertRules) {
-            guard act.effect == .stops, act.step.require == nil, !act.startsAgain,
+            guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
                 act.isOver(members, in: region) || act.effect(onService: "zookeeper") == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
                 let targets = Targets(
@@ -119,6 +119,23 @@ enum MarginRules {
     }
 }
 
+extension CELExpression {
+    /// Whether it may say that one can be spared: it reads what can be seen, and is not content with the bare quorum, the target included.
+    fileprivate var keepsMargin: Bool {
+        guard
+            self.freeNames.contains(where: { !["cluster", "clusters", "parameters", "settings", "run"].contains($0) })
+        else {
+            return false
+        }
+        guard case .binary(.greaterOrEqual, let left, let right) = self.root.kind, case .call(let count) = left.kind,
+            case .call(let needed) = right.kind
+        else {
+            return true
+        }
+        return count.name != "size" || needed.name != "quorum" || self.freeNames.count > 1
+    }
+}
+
 extension RuleRegion.Act {
     /// Whether its own commands bring back what they stop.
     fileprivate var startsAgain: Bool {
@@ -150,7 +167,7 @@ extension Diagnostic {
             at: act.step.name.span,
             notes: notes,
             help:
-                "start each again and wait until it serves before the next is stopped, or let 'require' hold it to what the others can bear"
+                "start each again and wait until it serves before the next is stopped, or 'require' that more than a quorum serves ('>', not '>=')"
         )
     }
 }

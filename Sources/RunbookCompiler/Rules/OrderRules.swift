@@ -138,22 +138,81 @@ struct OrderRules {
         else {
             return found
         }
-        let looks =
-            region.calls.contains { $0.index >= back.index && $0.looks }
-            || region.steps[back.index...].contains { step in
-                if case .wait = step.verb { true } else if case .probe = step.verb { true } else { step.verify != nil }
+        return found + self.unguardedTurn(region, after: back)
+    }
+
+    /// Follows the ways from the step that should bring the node back: none may end the turn before somebody has seen that it is.
+    private func unguardedTurn(_ region: RuleRegion, after back: Deed) -> [Diagnostic] {
+        var seen = StateSet(count: region.states.count)
+        /// Each with the route of a failure by which it was come to, if there was one.
+        var ways: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [(.state(back.index), nil)]
+        while let (next, failure) = ways.popLast() {
+            switch next {
+            case .fail: continue
+            case .end: return [failure.map { .goesOn(after: $0.step, by: $0.route) } ?? .neverLooks(after: back.step)]
+            case .state(let index):
+                guard seen.insert(index) else { continue }
+                let (step, state) = (region.steps[index], region.states[index])
+                let isGate = region.isGate(index, for: back)
+                // Who was refused has not been touched, and a probe that fails leaves it to what decides by it.
+                for route in step.routes where route.outcome != .refused && !(isGate && state.action.verb == "probe") {
+                    let isBlamed = failure == nil && (isGate || index == back.index)
+                    ways.append((state.routes.destination(of: route.outcome), isBlamed ? (step, route) : failure))
+                }
+                ways += isGate ? [] : state.nextOnSuccess.map { ($0, failure) }
             }
-        if !looks {
-            found.append(
-                .advice(
-                    Code(414),
-                    "nothing in the loop looks whether '\(back.step.name.value)' brought the node back before the next one",
-                    at: back.step.name.span,
-                    help: "add a 'wait' behind it, with a timeout, so that a node that stays away ends the loop"
-                )
-            )
         }
-        return found
+        return []
+    }
+}
+
+extension RuleRegion {
+    /// Whether the step's success may tell that the node of this turn is back, or that people want to go on.
+    fileprivate func isGate(_ index: Int, for back: OrderRules.Deed) -> Bool {
+        let step = self.steps[index]
+        switch step.verb {
+        case .wait(let wait):
+            return wait.until?.cel?.freeNames.isEmpty != true && !step.isAboutAnotherNode(than: back.step)
+        case .probe: return !step.isAboutAnotherNode(than: back.step)
+        case .call: return self.calls.contains { $0.index == index && $0.looks }
+        case .approve, .forEach, .parallel: return true
+        case .run, .request, .notify, .choose, .set, .pause, .finish, .invalid: return step.verify != nil
+        }
+    }
+}
+
+extension StepSyntax {
+    /// Whether it names one node that is the same in each turn, while the other step's is not.
+    fileprivate func isAboutAnotherNode(than other: StepSyntax) -> Bool {
+        guard case .list(let nodes)? = self.targets?.cel?.root.kind, nodes.count == 1,
+            case .index(_, let place) = nodes[0].kind, case .literal = place.kind,
+            let own = self.targets?.cel?.freeNames, let others = other.targets?.cel?.freeNames
+        else {
+            return false
+        }
+        // A broker tells of all others.
+        return !self.probes.contains { if case .kafka = $0 { true } else { false } }
+            && Set(own).isDisjoint(with: others)
+    }
+}
+
+extension Diagnostic {
+    fileprivate static func neverLooks(after step: StepSyntax) -> Self {
+        .advice(
+            Code(414),
+            "nothing in the loop looks whether '\(step.name.value)' brought the node back before the next one",
+            at: step.name.span,
+            help: "add a 'wait' behind it, with a timeout, so that a node that stays away ends the loop"
+        )
+    }
+
+    fileprivate static func goesOn(after step: StepSyntax, by route: RouteSyntax) -> Self {
+        .advice(
+            Code(412),
+            "when '\(step.name.value)' does not succeed the loop goes on, and takes down the next node",
+            at: route.step.span,
+            help: "take the route out, so that the loop ends, or lead it to a 'finish'"
+        )
     }
 }
 
@@ -161,7 +220,8 @@ extension CountSyntax {
     fileprivate var isMoreThanOne: Bool {
         switch self {
         case .number(let number): number > 1
-        case .percent(let share): share > 34
+        // Of enough nodes every share is.
+        case .percent: true
         }
     }
 

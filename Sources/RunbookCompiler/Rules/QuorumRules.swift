@@ -62,8 +62,8 @@ enum QuorumRules {
 
     /// A roll in the order of the inventory may restart the leader first, and then hold an election for each member.
     private static func fixedOrder(_ region: RuleRegion, _ members: Set<String>) -> [Diagnostic] {
-        guard let loop = region.loop, let order = loop.syntax.elements, let name = order.cel?.text,
-            members.contains(name),
+        guard let loop = region.loop, let order = loop.syntax.elements, let root = order.cel?.root,
+            case .global(let name) = (root.sortedLeaderFirst ?? root).kind, members.contains(name),
             let step = region.acts.first(where: { $0.effect == .restarts })?.step
                 ?? region.calls.first(where: { $0.effects.contains(.restarts) })?.step
         else {
@@ -72,7 +72,9 @@ enum QuorumRules {
         return [
             .advice(
                 Code(417),
-                "the members are restarted in the order of the inventory, and the leader may be the first",
+                root.sortedLeaderFirst == nil
+                    ? "the members are restarted in the order of the inventory, and the leader may be the first"
+                    : "false is sorted before true, so the leader is restarted first",
                 at: order.span,
                 notes: [Diagnostic.Note(message: "they are restarted here", span: step.name.span)],
                 help: "let the leader be last: \(name).sortBy(n, n.mode == 'leader')"
@@ -143,6 +145,19 @@ enum QuorumRules {
     }
 }
 
+extension CELNode {
+    /// What is sorted, where it is by `mode != 'leader'` or `mode == 'follower'`.
+    fileprivate var sortedLeaderFirst: CELNode? {
+        guard case .macro(let macro) = self.kind, macro.name == .sortBy,
+            case .binary(let comparison, _, let mode)? = macro.body?.kind, case .literal(.string(let word)) = mode.kind
+        else {
+            return nil
+        }
+        return (comparison, word) == (.notEqual, "leader") || (comparison, word) == (.equal, "follower")
+            ? macro.target : nil
+    }
+}
+
 extension Selection {
     /// Whether its nodes vote.
     var isOfQuorum: Bool { self.role == "zookeeper" || self.role == "kraft_controller" }
@@ -180,15 +195,8 @@ extension RuleRegion.Act {
 
 extension StepSyntax {
     fileprivate var asksForEpoch: Bool {
-        let probe: ProbeKindSyntax? =
-            switch self.verb {
-            case .probe(let probe): probe.probe
-            case .wait(let wait): wait.probe
-            default: nil
-            }
-        guard case .zookeeper(let questions)? = probe else {
-            return false
+        self.probes.contains {
+            if case .zookeeper(let questions) = $0 { questions.contains { $0.value == "disk_epoch" } } else { false }
         }
-        return questions.contains { $0.value == "disk_epoch" }
     }
 }

@@ -184,7 +184,7 @@ struct RuleRegion {
     private(set) var groups: [Int] = []
     private(set) var calls: [Call] = []
     private(set) var requests: [(step: StepSyntax, syntax: RequestSyntax)] = []
-    /// The steps that run a command to look.
+    /// The steps that run a command to look, or ask for a page.
     private(set) var probing: [StepSyntax] = []
     /// The probes, and the steps that choose, tell people or say where an outcome leads.
     private(set) var probes: [Int] = []
@@ -228,7 +228,12 @@ struct RuleRegion {
         if isJunction { self.junctions.append(index) }
         if step.deadline != nil { self.hurried.append(step) }
         if step.undoKey != nil { self.undoable.append(step) }
-        if !step.probedCommands.isEmpty { self.probing.append(step) }
+        for probe in step.probes where self.probing.last !== step {
+            switch probe {
+            case .ssh, .http: self.probing.append(step)
+            default: break
+            }
+        }
         if step.conditions.contains(where: { $0.step { !known.stands($0, above: step) } != nil }) {
             self.readingAhead.append(index)
         }

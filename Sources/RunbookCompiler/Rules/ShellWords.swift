@@ -10,7 +10,7 @@ struct ShellWord: Hashable, Sendable {
 
 /// Splits a script into its simple commands: enough to recognise what an expert would stop at, not a shell.
 ///
-/// Quotes, comments, `;`, `&`, `|`, newlines and parentheses are understood; nothing is expanded.
+/// Quotes, comments, `;`, `&`, `|`, newlines, parentheses and texts that `cat` or `tee` write down are understood; nothing is expanded.
 struct ShellScanner {
     private let bytes: [UInt8]
     private var position = 0
@@ -40,7 +40,11 @@ struct ShellScanner {
                 }
             case let byte where Self.separators.contains(byte):
                 self.position += 1
+                let end = byte == UInt8(ascii: "\n") ? self.endOfWrittenText : nil
                 self.endCommand()
+                if let end {
+                    self.skipLines(through: end)
+                }
             default:
                 self.readWord()
             }
@@ -53,6 +57,27 @@ struct ShellScanner {
 
     private var next: UInt8? {
         self.position + 1 < self.bytes.count ? self.bytes[self.position + 1] : nil
+    }
+
+    /// The line that ends the here-document of the command just read, if that is only written down: a shell would carry it out.
+    private var endOfWrittenText: [UInt8]? {
+        guard ["cat", "tee"].contains(KnownCommand.withoutPrefix(self.words).first?.text),
+            let index = self.words.firstIndex(where: { $0.text.hasPrefix("<<") && !$0.text.hasPrefix("<<<") })
+        else {
+            return nil
+        }
+        let joined = self.words[index].text.utf8.drop { $0 == UInt8(ascii: "<") || $0 == UInt8(ascii: "-") }
+        return joined.isEmpty ? self.words.dropFirst(index + 1).first.map { Array($0.text.utf8) } : Array(joined)
+    }
+
+    private mutating func skipLines(through end: [UInt8]) {
+        while self.position < self.bytes.count {
+            let line = self.bytes[self.position...].prefix { $0 != UInt8(ascii: "\n") }
+            self.position = line.endIndex + 1
+            if line.drop(while: { $0 == UInt8(ascii: "\t") }).elementsEqual(end) {
+                return
+            }
+        }
     }
 
     private mutating func endCommand() {
