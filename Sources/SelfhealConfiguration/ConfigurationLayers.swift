@@ -48,7 +48,7 @@ struct ConfigurationLayers {
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
         self.files.append(SecretWords.covering(main))
-        self.syntax += main.diagnostics
+        self.syntax += SecretWords.diagnostics(of: main)
         guard let root = main.root else {
             return nil
         }
@@ -193,7 +193,7 @@ struct ConfigurationLayers {
                 self.files.append(SecretWords.covering(document))
             }
             self.folders.others[path] = LocalFolders.folder(of: path)
-            self.syntax += document.diagnostics
+            self.syntax += SecretWords.diagnostics(of: document)
             return document.root.flatMap { self.mapping($0, "'\(path)'") }
         }
     }

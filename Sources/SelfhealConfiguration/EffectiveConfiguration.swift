@@ -128,6 +128,12 @@ private struct EffectiveReading {
         if let reference = origin.reference, reference.contains("${file:") {
             return true
         }
+        // What a variable puts into the path of an address is mostly a token.
+        if let address = origin.reference?.split(separator: "://").dropFirst().first,
+            address.drop(while: { $0 != "/" }).contains("${")
+        {
+            return true
+        }
         let isName = scalar.text.hasPrefix("${") && scalar.text.hasSuffix("}") && origin.reference == nil
         // The name of a variable is what is written, and tells nothing.
         guard !isName, !scalar.text.isEmpty else {

@@ -30,22 +30,54 @@ enum SecretWords {
 
     /// The file as messages may show it: the same, with a mark in place of every character of a secret.
     static func covering(_ document: YAMLDocument) -> SourceFile {
-        guard let root = document.root else {
-            return document.file
+        var ranges: [Range<Int>] = []
+        if let root = document.root {
+            var spans: [SourceSpan] = []
+            self.collect(root, at: [], into: &spans)
+            ranges = spans.filter { $0.isInFile(of: root.span) }.map { $0.start.offset..<$0.end.offset }
         }
-        var spans: [SourceSpan] = []
-        self.collect(root, at: [], into: &spans)
-        spans.removeAll { !$0.isInFile(of: root.span) }
-        guard !spans.isEmpty else {
+        if document.diagnostics.hasErrors {
+            ranges += self.restsOfLines(in: document.file.utf8)
+        }
+        guard !ranges.isEmpty else {
             return document.file
         }
         var bytes = document.file.utf8
-        for span in spans {
-            for offset in span.start.offset..<min(span.end.offset, bytes.count) where bytes[offset] > 0x20 {
+        for range in ranges {
+            for offset in range.clamped(to: bytes.indices) where bytes[offset] > 0x20 {
                 bytes[offset] = UInt8(ascii: "*")
             }
         }
         return SourceFile(path: document.file.path, text: String(decoding: bytes, as: UTF8.self))
+    }
+
+    /// What YAML has to say of the file, without repeating a password that it took for an alias.
+    static func diagnostics(of document: YAMLDocument) -> [Diagnostic] {
+        let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: document.file.utf8) : []
+        return document.diagnostics.map { diagnostic in
+            guard diagnostic.code.number == 18, secrets.contains(where: { $0.contains(diagnostic.span.start.offset) })
+            else {
+                return diagnostic
+            }
+            var covered = diagnostic
+            (covered.message, covered.slip) = (
+                "what begins with '*' is an alias, and no anchor of this name stands above it", nil
+            )
+            covered.help = "put a secret that begins so in quotes"
+            return covered
+        }
+    }
+
+    /// Of a text that is no good YAML the tree lacks parts: whatever stands behind a key of a secret may be one.
+    private static func restsOfLines(in bytes: [UInt8]) -> [Range<Int>] {
+        bytes.split(separator: UInt8(ascii: "\n")).compactMap { line in
+            let key = line.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false).dropLast().first {
+                part in
+                let word = String(decoding: part, as: UTF8.self).split { " ,{".contains($0) }.last ?? ""
+                return self.hides("", at: [String(word)])
+            }
+            return key.map { $0.endIndex + 1..<line.endIndex }
+        }
     }
 
     private static func collect(_ node: YAMLNode, at path: [String], into spans: inout [SourceSpan]) {
@@ -60,9 +92,16 @@ enum SecretWords {
             }
         case .scalar(let scalar):
             // A reference tells nothing, and messages are about it.
-            if !scalar.text.isEmpty, !scalar.text.contains("${"), self.hides(scalar.text, at: path) {
+            if !scalar.text.isEmpty, !scalar.text.isMadeOfReferences, self.hides(scalar.text, at: path) {
                 spans.append(scalar.span)
             }
         }
+    }
+}
+
+extension String {
+    /// Whether what is secret in it comes from elsewhere: a `${` that nothing closes is a part of a password.
+    fileprivate var isMadeOfReferences: Bool {
+        self.firstRange(of: "${").map { self[$0.upperBound...].contains("}") } ?? false
     }
 }

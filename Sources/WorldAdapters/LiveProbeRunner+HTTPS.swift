@@ -13,7 +13,7 @@ extension LiveProbeRunner {
     /// The server's certificate must be vouched for: who it is not, tells nothing.
     func askHTTPS(_ url: String, _ timeout: Milliseconds) async -> [String: Fact] {
         guard let transfer = self.transfer else {
-            return ["problem": .string("'\(url)' needs TLS, which cannot be asked from here")]
+            return ["problem": .string("the address needs TLS or a login, which cannot be done from here")]
         }
         let request = HTTPRequest(
             url: url,

@@ -153,12 +153,12 @@ package struct LiveProbeRunner: ProbeRunner {
         let address: String
         let number: UInt16
         var asked = path
-        if let url, url.hasPrefix("https://") {
-            return await self.askHTTPS(url, timeout)
-        }
         if let url {
             guard let parts = PlainURL(url) else {
-                return ["problem": .string("'\(url)' is no http address that this version can ask")]
+                // The address is not repeated: there may be a password in it.
+                return url.hasPrefix("https://") || url.hasPrefix("http://")
+                    ? await self.askHTTPS(url, timeout)
+                    : ["problem": .string("the address begins neither with 'http://' nor with 'https://'")]
             }
             (address, number, asked) = (parts.host, parts.port, parts.path)
         } else {

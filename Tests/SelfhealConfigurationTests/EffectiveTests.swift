@@ -156,4 +156,11 @@ import Testing
         #expect(shown.root["watch"] == nil)
         #expect(EffectiveConfiguration(Loaded("").result, withDefaults: true) == nil)
     }
+
+    @Test(arguments: ["\"hunter2", "*hunter2", "hunter2${x", "hunter2\n  passphrase: hunter2"])
+    func `a mistake around a secret does not show it`(written: String) {
+        let result = Loaded("ssh:\n  passphrase: \(written)\n").result
+        #expect(result.diagnostics.hasErrors)
+        #expect(!DiagnosticRenderer(files: result.files).render(result.diagnostics).contains("hunter2"))
+    }
 }
