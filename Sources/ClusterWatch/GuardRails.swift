@@ -286,10 +286,17 @@ struct GuardRails {
         )
     }
 
+    private func down(of runbook: WatchedRunbook) -> Int {
+        runbook.scope.count { self.health.health(of: $0) == .down }
+    }
+
+    /// Whether more of its nodes are down than the panic threshold allows.
+    func isPanic(_ runbook: WatchedRunbook) -> Bool {
+        self.down(of: runbook) * 100 > runbook.scope.count * self.settings.panicThreshold
+    }
+
     private func verdict(on runbook: WatchedRunbook, after lately: [KnownRun]) -> Verdict {
-        let scope = runbook.scope
-        let down = scope.count { self.health.health(of: $0) == .down }
-        let isPanic = down * 100 > scope.count * self.settings.panicThreshold
+        let (scope, down, isPanic) = (runbook.scope, self.down(of: runbook), self.isPanic(runbook))
         let share =
             "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
         if isPanic, !runbook.plan.isForMassFailure {
@@ -318,9 +325,9 @@ struct GuardRails {
         let name = runbook.name
         let window = self.settings.brakeWindow
         return self.places { place in
-            // What was not needed, or what nobody agreed to, has touched nothing.
             moment.elapsed(since: self.runs[place].began) < window && self.runs[place].person == nil
-                && self.runs[place].outcome != .notNeeded && self.runs[place].outcome != .cancelled
+                && (self.runs[place].hasActed
+                    || self.runs[place].outcome != .notNeeded && self.runs[place].outcome != .cancelled)
                 && self.runs[place].runbook == name && cause.concerns(self.runs[place])
         }.map { self.runs[$0] }
     }

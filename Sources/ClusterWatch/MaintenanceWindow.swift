@@ -55,9 +55,12 @@ package struct MaintenanceWindow: Hashable, Sendable {
 struct Maintenance: Hashable, Sendable {
     let windows: [MaintenanceWindow]
     let zones: [String: ZoneRules]
+    /// How far the time of day is ahead of the watch's moments.
+    var offset = Milliseconds.zero
 
     /// What holds back a runbook for the longest time, in words, and until when.
-    func hold(_ runbook: String, at moment: Instant) -> (text: String, until: Instant)? {
+    func hold(_ runbook: String, at now: Instant) -> (text: String, until: Instant)? {
+        let moment = now + self.offset
         let open = self.windows.filter { $0.concerns(runbook) }.compactMap {
             window -> (MaintenanceWindow, ZoneRules, Instant)? in
             let zone = window.timezone == "UTC" ? ZoneRules.utc : self.zones[window.timezone]
@@ -68,6 +71,9 @@ struct Maintenance: Hashable, Sendable {
         }
         let why = window.because.isEmpty ? "" : ": \(window.because)"
         let left = end.elapsed(since: moment).rounded
-        return ("maintenance until \(zone.text(end)) (\(window.timezone)), \(left) more\(why)", end)
+        return (
+            "maintenance until \(zone.text(end)) (\(window.timezone)), \(left) more\(why)",
+            now + end.elapsed(since: moment)
+        )
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import RunCore
 package import RunPlan
 package import RunVocabulary
 
@@ -54,6 +55,23 @@ extension Plan {
         )
         main.states = [ask] + main.states + [stay]
         plan.regions[Plan.main.index] = main
+        return plan
+    }
+
+    /// The plan as it may be carried out in a mass failure: no batch and no loop takes several nodes down at once.
+    var oneAtATime: Plan {
+        var plan = self
+        for (id, state) in self.states where self.holds(in: state, { $0.action.acting?.effect.takesDown ?? false }) {
+            switch state.action {
+            case .run(var action):
+                (action.batch.size, action.batch.ramp) = (.number(1), nil)
+                plan.regions[id.region.index].states[id.index].action = .run(action)
+            case .forEach(var action):
+                action.serial = .number(1)
+                plan.regions[id.region.index].states[id.index].action = .forEach(action)
+            case .probe, .wait, .request, .approve, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
+            }
+        }
         return plan
     }
 

@@ -25,12 +25,19 @@ struct Voice: Hashable, Sendable {
     private var said: [Weight: [Instant]] = [:]
     private var swallowed = 0
 
-    /// The message as it may be said now, or nothing.
-    mutating func say(_ message: String, _ weight: Weight, at moment: Instant) -> String? {
+    /// When each topic was last spoken of.
+    private var topics: [String: Instant] = [:]
+
+    /// The message as it may be said now, or nothing; the first on a topic is said whatever the others have used up.
+    mutating func say(_ message: String, _ weight: Weight, on topic: String? = nil, at moment: Instant) -> String? {
         var moments = self.said[weight, default: []].filter { moment.elapsed(since: $0) < WatchSettings.tellWindow }
-        guard moments.count < weight.limit else {
+        let isNews = topic.map { self.topics[$0].map { moment.elapsed(since: $0) >= WatchSettings.tellWindow } ?? true }
+        guard moments.count < weight.limit || isNews == true else {
             self.swallowed += 1
             return nil
+        }
+        if let topic {
+            self.topics[topic] = moment
         }
         moments.append(moment)
         self.said[weight] = moments

@@ -9,6 +9,8 @@ package import RunVocabulary
 package enum WatchEvent: Hashable, Sendable {
     case began(at: Instant)
     case clockReached(at: Instant)
+    /// The machine's clock is so far ahead of the moments in these events now, or behind them.
+    case clockWasSet(ahead: Milliseconds, at: Instant)
     /// One look has been answered, by the monitor of this name: one report for each of its nodes.
     case looked([ProbeReport], by: String = "", at: Instant)
     /// These are on disk, and nobody has acted upon them.
@@ -20,8 +22,8 @@ package enum WatchEvent: Hashable, Sendable {
     case startFailed(runbook: String, subject: String?, reason: String, at: Instant)
     /// The run asks people, or has its answer.
     case runWaits(RunID, Bool, at: Instant)
-    /// Without an outcome it stopped where it was, and a person has to look.
-    case runEnded(RunID, RunOutcome?, at: Instant)
+    /// Without an outcome it stopped where it was, and a person has to look; of one that was cancelled or not needed it is said whether it had acted.
+    case runEnded(RunID, RunOutcome?, hasActed: Bool = false, at: Instant)
     /// A person wants a run of a runbook; *anyway* means beside another that has not ended.
     case asked(RunID, runbook: String, by: PersonName, isAnyway: Bool, locks: [String] = [], at: Instant)
     /// How much the cluster has to do.
@@ -33,7 +35,8 @@ package enum WatchEvent: Hashable, Sendable {
         switch self {
         case .began(let at), .clockReached(let at), .looked(_, _, let at), .alerted(_, let at),
             .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at), .runWaits(_, _, let at),
-            .runEnded(_, _, let at), .asked(_, _, _, _, _, let at), .froze(_, let at), .thawed(_, let at):
+            .runEnded(_, _, _, let at), .clockWasSet(_, let at), .asked(_, _, _, _, _, let at), .froze(_, let at),
+            .thawed(_, let at):
             at
         case .loadRead(let reading): reading.at
         }
@@ -194,6 +197,8 @@ package struct KnownRun: Hashable, Sendable {
     package var ended: Instant?
     package var outcome: RunOutcome?
     package var isWaiting = false
+    /// Whether it has changed something although it was cancelled or not needed.
+    package var hasActed = false
     /// What it is about, for a runbook that an alert started: what the runbook got from the alert.
     package var subject: String?
     /// The subject of the alert that it answers.

@@ -28,13 +28,24 @@ extension WatchMachine {
 
     /// Those that are not new were counted when they came.
     mutating func take(_ alerts: [AcceptedAlert], areNew: Bool = false) {
+        let known = Dictionary(self.strays.map { ($0.accepted.number, $0.until) }) { $1 }
+        var lost: [AcceptedAlert] = []
+        if !areNew {
+            self.strays = []
+        }
+        defer { self.tell(ofStrays: lost) }
         for accepted in alerts {
             let index = self.runbooks.firstIndex { $0.name == accepted.runbook }
             let callsOff = areNew ? index.flatMap { self.callOff(by: accepted, $0) } : nil
             guard let runbook = index.map({ self.runbooks[$0] }), let trigger = runbook.trigger(for: accepted.alert)
             else {
-                let text = callsOff ?? "no runbook that is watched waits for it any more"
-                self.effects.append(.answer([accepted.number], text))
+                if let callsOff {
+                    self.effects.append(.answer([accepted.number], callsOff))
+                } else {
+                    let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.strayPatience
+                    self.strays.append(Stray(accepted: accepted, until: end))
+                    lost += known[accepted.number] == nil ? [accepted] : []
+                }
                 continue
             }
             if areNew, let text = self.countsTooLittle(accepted, trigger, runbook) {
@@ -49,6 +60,30 @@ extension WatchMachine {
                 let reason = "\(self.reason(waiting)); it starts in \(rest) unless \(unless.words)"
                 self.decide(Decision(runbook: runbook.name, kind: .holding, at: self.now, reason: reason))
             }
+        }
+    }
+
+    /// Time to mend a slip in a runbook or the configuration: what was answered is not taken again, however often it is sent.
+    private static let strayPatience = Milliseconds.minutes(60)
+
+    private mutating func tell(ofStrays lost: [AcceptedAlert]) {
+        guard let first = lost.first else {
+            return
+        }
+        let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""
+        self.tell(
+            .critical,
+            first.runbook,
+            "No runbook that is watched asks any more for what waits: \(first.alert.text)\(more). "
+                + "Unless one does within \(Self.strayPatience), nothing is done for it."
+        )
+    }
+
+    mutating func giveUpStrays() {
+        let over = self.strays.filter { $0.until <= self.now }.map(\.accepted.number)
+        if !over.isEmpty {
+            self.strays.removeAll { [now = self.now] in $0.until <= now }
+            self.effects.append(.answer(over, "no runbook that is watched waits for it any more"))
         }
     }
 
@@ -95,6 +130,7 @@ extension WatchMachine {
     /// What was not begun need not be; whoever is at work is told.
     mutating func resolve(_ alerts: [Alert]) {
         let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
+        self.strays.removeAll { subjects[$0.accepted.alert.subject]?.ends(whatBegan: $0.accepted.alert.began) ?? false }
         for waiting in self.alerts.remove(endedBy: alerts) {
             let text = waiting.accepted.alert.text
             let reason = "\(text) is over before anything was begun for it"

@@ -62,9 +62,12 @@ extension WatchMachine {
 
     /// People are agreeing that a run begins: says why it must not yet, or keeps a place for it.
     package mutating func admit(_ run: RunID) -> String? {
-        let name = self.runs.last { $0.run == run }?.runbook
-        guard let runbook = self.runbooks.first(where: { $0.name == name }) else {
+        guard let known = self.runs.last(where: { $0.run == run }) else {
             return nil
+        }
+        guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
+            return known.person == nil
+                ? "'\(known.runbook)' is not watched any more, so that no guard rail can judge it" : nil
         }
         guard self.getsAcquainted() else {
             return "the daemon is taking its first look at the cluster"
@@ -98,7 +101,7 @@ extension WatchMachine {
             }
             return run.isTakenUp
                 ? run.ended.map { firing.since <= $0 } ?? true
-                : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.began
+                : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.inheritedAt
         }?.run
     }
 
@@ -109,11 +112,12 @@ extension WatchMachine {
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
-    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?) {
+    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?, hasActed: Bool) {
         let now = self.now
         self.update(run) { triggered in
             triggered.ended = now
             triggered.outcome = outcome
+            triggered.hasActed = hasActed
         }
         self.offerPlace()
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
@@ -130,8 +134,9 @@ extension WatchMachine {
     }
 
     /// Whoever was turned away for want of a place has the first claim to the one that is free.
-    private mutating func offerPlace() {
-        guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil })
+    mutating func offerPlace() {
+        guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil }),
+            self.guardRails.holdForPlace(at: self.now) == nil
         else {
             return
         }
@@ -141,7 +146,7 @@ extension WatchMachine {
         self.tell(
             .warning,
             run.runbook,
-            "A run has ended, and its place is kept for \(Self.placeOffer): approve run \(run.run) again."
+            "A place is free, and is kept for \(Self.placeOffer): approve run \(run.run) again."
         )
     }
 

@@ -80,7 +80,7 @@ extension WatchMachine {
                 self.tellThatItIsRefused(runbook, reason, obstacle)
                 return false
             }
-            plan = plan.asking(
+            plan = (self.guardRails.isPanic(runbook) ? plan.oneAtATime : plan).asking(
                 self.settings.askFrom,
                 for: self.settings.askFor,
                 telling: self.settings.channels,

@@ -6,10 +6,16 @@ import RunVocabulary
 
 /// What people are told, and how often.
 extension WatchMachine {
-    mutating func tell(_ severity: Severity, _ runbook: String?, _ message: String, _ weight: Voice.Weight? = nil) {
+    mutating func tell(
+        _ severity: Severity,
+        _ runbook: String?,
+        _ message: String,
+        _ weight: Voice.Weight? = nil,
+        on topic: String? = nil
+    ) {
         let weight = weight ?? (severity == .critical ? .critical : .usual)
         var notice = WatchNotice(severity: severity, runbook: runbook, message: message)
-        guard let message = self.voice.say(message, weight, at: self.now) else {
+        guard let message = self.voice.say(message, weight, on: topic, at: self.now) else {
             self.effects.append(.note(.untold(notice)))
             return
         }
@@ -21,12 +27,18 @@ extension WatchMachine {
     mutating func tellThatItWaits(_ runbook: WatchedRunbook, _ message: String, until end: Instant?) {
         let isNew = self.decisions[runbook.name]?.kind != .held
         if self.tellings.waits(runbook.name, isNew: isNew, isOpen: end == nil, at: self.now) {
-            self.tell(runbook.plan.severity, runbook.name, message, .decision)
+            self.tell(runbook.plan.severity, runbook.name, message, .decision, on: "\(runbook.name) waits")
         }
     }
 
     mutating func tellThatItIsRefused(_ runbook: WatchedRunbook, _ reason: String, _ why: String) {
-        self.tell(.critical, runbook.name, "'\(runbook.name)' does not start although \(reason): \(why)", .decision)
+        self.tell(
+            .critical,
+            runbook.name,
+            "'\(runbook.name)' does not start although \(reason): \(why)",
+            .decision,
+            on: "\(runbook.name) is refused"
+        )
     }
 
     /// Of so many runbooks the reasons are told one by one.

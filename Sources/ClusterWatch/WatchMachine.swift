@@ -54,6 +54,11 @@ package struct WatchMachine: Hashable, Sendable {
     package private(set) var freeze: Freeze?
     private var load: LoadReading?
     private(set) var began = Instant(milliseconds: 0)
+    /// When conditions last went on with what was known of them before: at the beginning, or with other nodes.
+    private(set) var inheritedAt = Instant(milliseconds: 0)
+    private var clockOffset = Milliseconds.zero
+    /// Alerts that no runbook asks for since the configuration was changed, and until when they wait for one.
+    var strays: [Stray] = []
     /// When people were last told what a runbook that only observes could do.
     var plannedAt: [String: Instant] = [:]
     var wasBlind = false
@@ -74,6 +79,11 @@ package struct WatchMachine: Hashable, Sendable {
         let alert: Alert?
         let locks: [String]
         let isAsked: Bool
+    }
+
+    struct Stray: Hashable, Sendable {
+        let accepted: AcceptedAlert
+        let until: Instant
     }
 
     struct Afterwards: Hashable, Sendable {
@@ -138,12 +148,19 @@ package struct WatchMachine: Hashable, Sendable {
         let members = Set(self.schedule.nodes)
         self.book.adjust(to: inventory, settings)
         self.health.adjust(downAfter: settings.downAfter, upAfter: settings.upAfter, to: members)
-        let old = self.runbooks
+        let (old, end) = (self.runbooks, self.now + settings.staleAfter)
+        self.inheritedAt = isSameView ? self.inheritedAt : self.now
         self.runbooks = Self.inOrder(
             runbooks.map { runbook in
                 var same = old.first { $0.plan == runbook.plan && $0.parameters == runbook.parameters }
                 same?.objection = runbook.objection
-                return isSameView ? same ?? runbook : runbook
+                guard !isSameView, let same, same.scope == runbook.scope else {
+                    return isSameView ? same ?? runbook : runbook
+                }
+                // Its nodes have to be seen anew; the failure is the same.
+                var heir = runbook
+                heir.inherit(same.memory, until: end)
+                return heir
             }
         )
         self.timetable = self.timetable.adjusted(to: self.runbooks, zones: zones, at: self.now)
@@ -160,7 +177,7 @@ package struct WatchMachine: Hashable, Sendable {
         self.history.keep(names)
         self.holdUntil = self.holdUntil.filter { names.contains($0.key) }
         self.alertHoldUntil = [:]
-        self.take(self.alerts.takeAll())
+        self.take((self.strays.map(\.accepted) + self.alerts.takeAll()).sorted { $0.number < $1.number })
         return self.handle(.clockReached(at: self.now))
     }
 
@@ -240,12 +257,17 @@ package struct WatchMachine: Hashable, Sendable {
         self.now = max(self.now, event.moment)
         switch event {
         case .began:
-            self.began = self.now
+            (self.began, self.inheritedAt) = (self.now, self.now)
             self.schedule.begin(at: self.now)
             self.timetable.begin(at: self.now, watchedUntil: self.watchedUntil)
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
             self.keepTime()
+            if self.runs.contains(where: \.isTakenUp) {
+                // They act only when it is known whether we can see.
+                self.schedule.hurry(self.health)
+            }
         case .clockReached: self.clockReached()
+        case .clockWasSet(let offset, _): self.clockWasSet(ahead: offset)
         case .looked(let reports, let monitor, _): self.looked(reports, by: monitor)
         case .alerted(let alerts, _): self.take(alerts, areNew: true)
         case .resolved(let alerts, _): self.resolve(alerts)
@@ -259,7 +281,8 @@ package struct WatchMachine: Hashable, Sendable {
                 known.placeKeptUntil = nil
                 known.isAsked = known.isAsked && isWaiting
             }
-        case .runEnded(let run, let outcome, _): self.runEnded(run, outcome)
+            self.offerPlace()
+        case .runEnded(let run, let outcome, let hasActed, _): self.runEnded(run, outcome, hasActed: hasActed)
         case .asked(let run, let runbook, let person, let isAnyway, let locks, _):
             self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks)
         case .loadRead(let reading): self.load = reading
@@ -296,8 +319,20 @@ package struct WatchMachine: Hashable, Sendable {
                 self.effects.append(.note(.steady(node)))
             }
         }
+        self.giveUpStrays()
         self.seeWhetherItHelped()
         self.sayThatWeLive()
+    }
+
+    private mutating func clockWasSet(ahead offset: Milliseconds) {
+        let jump = offset.count - self.clockOffset.count
+        self.clockOffset = offset
+        self.tell(
+            .warning,
+            nil,
+            "The machine's clock was set \(jump < 0 ? "back" : "ahead") by \(Milliseconds(abs(jump)).rounded). Maintenance windows and signatures go by "
+                + "the new time; 'cron' and the times in log and journal go by the old one until the daemon is restarted."
+        )
     }
 
     /// Whoever does not hear this any more knows that nobody watches.
@@ -418,7 +453,7 @@ package struct WatchMachine: Hashable, Sendable {
                 GuardRails.Coming(runbook: start.runbook, locks: beginning.isAsked ? [] : beginning.locks)
             },
             health: self.health,
-            maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones),
+            maintenance: Maintenance(windows: self.settings.maintenance, zones: self.zones, offset: self.clockOffset),
             watched: self.schedule.nodes.count
         )
     }

@@ -16,7 +16,7 @@ struct JournalWriter {
         case setSetting(key: String, value: String)
         case takeAlerts([AlertRow], @Sendable ([Int64?]) -> Void)
         case answerAlerts([Int64], String)
-        case resolveAlerts([AlertEnd], String)
+        case resolveAlerts([AlertEnd], String, @Sendable ([Bool]) -> Void)
         case forgetAlerts(before: Int64)
         case forgetRun(Int64, @Sendable (Bool) -> Void)
         case forgetTombstones(before: Int64)
@@ -48,7 +48,7 @@ struct JournalWriter {
             case .takeAlerts(let rows, _):
                 Weight(records: rows.count, bytes: rows.reduce(0) { $0 + $1.body.utf8.count })
             case .answerAlerts(let numbers, _): Weight(records: numbers.count, bytes: 0)
-            case .resolveAlerts(let ends, _): Weight(records: ends.count, bytes: 0)
+            case .resolveAlerts(let ends, _, _): Weight(records: ends.count, bytes: 0)
             case .forgetRun: Weight(records: ForgetfulWriter.recordsPerSlice, bytes: 0)
             case .forgetAlerts, .forgetTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
             }
@@ -92,7 +92,8 @@ struct JournalWriter {
         case .setSetting(let key, let value): try self.set(key, to: value, in: database)
         case .takeAlerts(let rows, let taken): taken(try AlertInbox.take(rows, in: database))
         case .answerAlerts(let numbers, let answer): try AlertInbox.answer(numbers, answer, in: database)
-        case .resolveAlerts(let ends, let answer): try AlertInbox.resolve(ends, answer, in: database)
+        case .resolveAlerts(let ends, let answer, let areNew):
+            areNew(try AlertInbox.resolve(ends, answer, in: database))
         case .forgetRun(let number, let gone): gone(try ForgetfulWriter.forget(number, in: database))
         case .forgetTombstones(let moment): try ForgetfulWriter.forgetTombstones(before: moment, in: database)
         case .forgetAlerts(let moment): try AlertInbox.forget(before: moment, in: database)

@@ -39,11 +39,19 @@ package struct AlertEnd: Sendable {
     let subject: String
     /// What counts as taken before from now on.
     let known: [AlertRow]
+    /// By which this very word is known again, where it says nothing of the incident that it is about.
+    let delivery: AlertRow?
     let ends: @Sendable (_ began: String) -> Bool
 
-    package init(subject: String, known: [AlertRow] = [], ends: @escaping @Sendable (_ began: String) -> Bool) {
+    package init(
+        subject: String,
+        known: [AlertRow] = [],
+        delivery: AlertRow? = nil,
+        ends: @escaping @Sendable (_ began: String) -> Bool
+    ) {
         self.subject = subject
         self.known = known
+        self.delivery = delivery
         self.ends = ends
     }
 }
@@ -70,7 +78,7 @@ extension RunStore {
         for row in rows {
             try WorkCheck.check(row)
         }
-        let numbers = Box()
+        let numbers = Box<Int64?>()
         let writer = try self.writer()
         try await writer.perform(
             .takeAlerts(rows) { taken in
@@ -95,13 +103,16 @@ extension RunStore {
         try await self.writer().perform(.answerAlerts(numbers, answer))
     }
 
-    /// Answers what is over and has no answer.
-    package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) {
-        for row in ends.flatMap(\.known) {
+    /// Answers what is over and has no answer; says of each word whether it was new.
+    @discardableResult
+    package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) -> [Bool] {
+        for row in ends.flatMap(\.known) + ends.compactMap(\.delivery) {
             try WorkCheck.check(row)
         }
         try WorkCheck.check(setting: "answer", answer)
-        try await self.writer().perform(.resolveAlerts(ends, answer))
+        let areNew = Box<Bool>()
+        try await self.writer().perform(.resolveAlerts(ends, answer) { found in areNew.value.withLock { $0 = found } })
+        return areNew.value.withLock { $0 }
     }
 
     /// Forgets alerts with an answer that came before a moment.
@@ -158,8 +169,8 @@ extension RunStore {
         }
     }
 
-    private final class Box: Sendable {
-        let value = Mutex<[Int64?]>([])
+    private final class Box<Element: Sendable>: Sendable {
+        let value = Mutex<[Element]>([])
     }
 }
 
@@ -222,12 +233,16 @@ enum AlertInbox {
         }
     }
 
-    static func resolve(_ ends: [AlertEnd], _ answer: String, in database: Database) throws {
-        for end in ends {
+    static func resolve(_ ends: [AlertEnd], _ answer: String, in database: Database) throws -> [Bool] {
+        try ends.map { end in
+            guard try end.delivery.map({ try self.isNew($0, in: database) }) ?? true else {
+                return false
+            }
             _ = try self.take(end.known, in: database)
             let sql = "SELECT number, began FROM alert WHERE subject = ? AND answer IS NULL"
             let open = try Row.fetchAll(database, sql: sql, arguments: [end.subject])
             try self.answer(open.filter { end.ends($0[1]) }.map { $0[0] }, answer, in: database)
+            return true
         }
     }
 

@@ -31,6 +31,9 @@ extension Rehearsal {
 
     mutating func begin(_ act: Act) {
         self.handle(.began(act.effect, at: self.now))
+        if act.effectClass.changesTheWorld {
+            self.watch?.hasActed = true
+        }
         self.trace(.sent(act.step, act.target, act.summary))
         self.note(.act, step: act.step, target: act.target, act.line)
         let performance = self.world.send(act)

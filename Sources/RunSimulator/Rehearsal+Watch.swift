@@ -23,6 +23,8 @@ final class RehearsedWatch {
     /// How many alerts there were.
     var lastAlert: Int64 = 0
     var isAsking = false
+    /// Whether the run has sent something that changes the world.
+    var hasActed = false
     /// How the last run ended, and when, until the next one begins.
     var lastEnd: (ending: RehearsalResult.Ending, at: Instant)?
 
@@ -217,8 +219,9 @@ extension Rehearsal {
             return
         }
         if let outcome = self.machine?.outcome {
+            let hasActed = self.watch?.hasActed ?? false
             self.forgetRun()
-            self.tellWatch(.runEnded(run, outcome, at: self.now))
+            self.tellWatch(.runEnded(run, outcome, hasActed: hasActed, at: self.now))
         } else if self.machine?.openGates.isEmpty == isAsking {
             self.watch?.isAsking = !isAsking
             self.tellWatch(.runWaits(run, !isAsking, at: self.now))
@@ -230,6 +233,7 @@ extension Rehearsal {
         self.machine = nil
         self.runWakesAt = nil
         self.watch?.isAsking = false
+        self.watch?.hasActed = false
         self.looks = [:]
         self.acts = [:]
         self.gates = [:]

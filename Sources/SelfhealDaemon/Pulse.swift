@@ -32,6 +32,8 @@ final class Pulse: Sendable {
         var decisions: [String: [Decision]] = [:]
         var isFrozen = false
         var hasSeenAll = false
+        /// Whether that has been so since the daemon began: nodes that are added later make nobody wait.
+        var hadSeenAll = false
     }
 
     private let reading = Mutex(Reading())
@@ -76,5 +78,18 @@ extension Pulse.Reading {
             return "no look at a node has come to an end for \(unseen.rounded)"
         }
         return nil
+    }
+}
+
+extension Pulse {
+    /// Far longer than the first looks take when they are hurried, in pauses of a twentieth of a second.
+    private static let pauseLimit = 1_200
+
+    /// Why our own connection is suspect, if it is; right after a start that takes the first looks to know.
+    func blindness() async -> String? {
+        for _ in 0..<Self.pauseLimit where !self.now.hadSeenAll {
+            try? await Task.sleep(for: .milliseconds(50), clock: .continuous)
+        }
+        return self.now.hadSeenAll ? self.now.blindness : "not every node has been looked at since the daemon began"
     }
 }

@@ -194,7 +194,7 @@ struct ServiceDesk: Sendable {
             guard Self.areSame(expected, given) else {
                 return HTTPAnswer(401, "the signature is not that of this message\n")
             }
-            let now = self.engine.clock.now.milliseconds / 1_000
+            let now = (self.engine.clock.now + self.engine.clock.offset).milliseconds / 1_000
             guard (now - Self.replayWindow...now + Self.replayWindow).contains(seconds) else {
                 return HTTPAnswer(
                     401,
@@ -212,7 +212,6 @@ struct ServiceDesk: Sendable {
     }
 
     private func take(_ alerts: [Alert]) async -> HTTPAnswer {
-        let over = alerts.filter { !$0.isFiring }
         let firing = alerts.filter(\.isFiring)
         let wanted = firing.flatMap { alert in
             self.runbooks.filter { $0.isConcerned(by: alert) }.map { (runbook: $0.plan.runbook, alert: alert) }
@@ -241,10 +240,8 @@ struct ServiceDesk: Sendable {
                         self.send(.alerted(taken, at: self.engine.clock.now))
                     }
                 }
-            if !over.isEmpty {
-                try await self.engine.resolve(over) { alert in
-                    self.runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
-                }
+            let over = try await self.engine.resolve(alerts.filter { !$0.isFiring }) { alert in
+                self.runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
             }
             let unwatched = self.count(firing, over, wanted.count, taken.count)
             if !over.isEmpty {

@@ -31,7 +31,7 @@ extension WatchDaemon {
                         asker.resume(returning: "the daemon is ending")
                     }
                 },
-                blindness: { [pulse = self.pulse] in pulse.now.blindness },
+                blindness: { [pulse = self.pulse] in await pulse.blindness() },
                 changed: { freeze, person in
                     let event = freeze.map { WatchEvent.froze($0, at: clock.now) } ?? .thawed(by: person, at: clock.now)
                     inbox.yield(.event(event))

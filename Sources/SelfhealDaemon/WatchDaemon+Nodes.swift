@@ -9,19 +9,17 @@ import SelfhealEngine
 /// A configuration that has lost many of its nodes.
 extension WatchDaemon {
     /// After a change: what starts by itself must not go by half of a cluster.
-    func compareNodes() async {
+    func compareNodes() async -> Freeze? {
         do {
-            if let freeze = try await self.engine.compareNodes() {
-                self.inbox.yield(.event(.froze(freeze, at: self.now)))
-                await self.tell(of: freeze)
-            }
+            return try await self.engine.compareNodes()
         } catch {
             self.log(.error, "store", "the nodes cannot be compared: \(EngineError(describing: error).message)")
+            return nil
         }
     }
 
-    func tell(of freeze: Freeze) async {
+    static func notice(of freeze: Freeze) -> WatchNotice {
         let text = "Everything is frozen: \(freeze.because). 'selfheal unfreeze' lifts it."
-        await self.tell(WatchNotice(severity: .critical, runbook: nil, message: text))
+        return WatchNotice(severity: .critical, runbook: nil, message: text)
     }
 }

@@ -43,7 +43,7 @@ extension WatchDaemon {
                     self.about(run.text)
                 )
             }
-            self.ended(run, of: name, outcome)
+            await self.ended(run, of: name, outcome)
             await self.tellIfRefused(run, of: name, observer)
         } catch  where !isFounded.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
@@ -71,7 +71,7 @@ extension WatchDaemon {
                 despiteDoubt: handed?.isAnyway ?? false,
                 waitsForLock: self.waits(of: run)
             )
-            self.ended(run, of: runbook, outcome)
+            await self.ended(run, of: runbook, outcome)
             if handed == nil {
                 await self.tellIfRefused(run, of: runbook, observer)
             }
@@ -101,10 +101,11 @@ extension WatchDaemon {
         { isWaiting in self.inbox.yield(.event(.runWaits(run, isWaiting, at: self.now))) }
     }
 
-    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) {
+    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
+        let hasActed = await self.engine.hasActed(run, ending: outcome)
         self.metrics.ended(runbook, outcome)
         self.log(.warning, "run_ended", "run \(run) ended \(outcome.rawValue)", self.about(run.text))
-        self.inbox.yield(.event(.runEnded(run, outcome, at: self.now)))
+        self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, at: self.now)))
     }
 
     private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {

@@ -163,7 +163,7 @@ package struct WatchDaemon: Sendable {
         let door = try await self.openDoor(self.desk)
         await withDiscardingTaskGroup { work in
             if let loss {
-                work.addTask { await self.tell(of: loss) }
+                work.addTask { await self.tell(Self.notice(of: loss)) }
             }
             for summary in unfinished where summary.state != RunState.stopped.rawValue {
                 self.log(
@@ -205,8 +205,7 @@ package struct WatchDaemon: Sendable {
                     alarm.set(machine.wakeAt)
                     self.note(event, machine)
                 case .reload(let configuration, let runbooks):
-                    let effects = self.reconfigure(&machine, configuration, runbooks)
-                    work.addTask { await self.compareNodes() }
+                    let effects = await self.reconfigure(&machine, configuration, runbooks)
                     eyes = self.eyes
                     for effect in effects {
                         self.follow(effect, eyes, &work)
@@ -239,6 +238,9 @@ package struct WatchDaemon: Sendable {
         }
     }
 
+    /// By less the machine's clock is set all the time.
+    private static let leastJump = Milliseconds.seconds(30)
+
     /// Sees to it that the watch has something to handle every second, and that who started us hears of it when it did.
     private func beat() async {
         let manager = self.surroundings.manager
@@ -246,11 +248,17 @@ package struct WatchDaemon: Sendable {
         var isReady = false
         var files = FileState(self.surroundings.source.map { $0.loaded ?? $0.state() } ?? "")
         var mark = WatchMark()
+        var knownOffset = Milliseconds.zero
         while !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(500), clock: .continuous)
             if let source = self.surroundings.source, files.hasSettled(source.state()) {
                 await self.reload()
                 files.adopt(source.state())
+            }
+            let offset = self.engine.clock.offset
+            if abs(offset.count - knownOffset.count) > Self.leastJump.count {
+                knownOffset = offset
+                self.inbox.yield(.event(.clockWasSet(ahead: offset, at: self.now)))
             }
             self.inbox.yield(.event(.clockReached(at: self.now)))
             guard await !self.givesUp() else {
@@ -294,7 +302,7 @@ package struct WatchDaemon: Sendable {
         _ machine: inout WatchMachine,
         _ configuration: SelfhealConfiguration,
         _ runbooks: [Runbook]
-    ) -> [WatchEffect] {
+    ) async -> [WatchEffect] {
         let old = self.engine.configuration.http
         do throws(EngineError) {
             guard old?.address == configuration.http?.address, old?.port == configuration.http?.port else {
@@ -312,13 +320,19 @@ package struct WatchDaemon: Sendable {
         self.times.keep(configuration.inventory)
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
         self.log(.warning, "configuration", "the configuration was read again; runbooks that may start: \(names)")
-        return machine.reconfigure(
-            settings: configuration.watch,
-            inventory: configuration.inventory,
-            runbooks: self.current.watched,
-            zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
-            at: self.now
-        )
+        // Before anything is judged by the nodes that are left.
+        let freezing = await self.compareNodes().map { freeze in
+            self.pulse.update { $0.isFrozen = true }
+            return machine.handle(.froze(freeze, at: self.now)) + [.tell(Self.notice(of: freeze))]
+        }
+        return (freezing ?? [])
+            + machine.reconfigure(
+                settings: configuration.watch,
+                inventory: configuration.inventory,
+                runbooks: self.current.watched,
+                zones: SystemZones.book(for: self.current.watched.map(\.plan), configuration.watch),
+                at: self.now
+            )
     }
 
     private func note(_ event: WatchEvent, _ machine: WatchMachine) {
@@ -329,6 +343,7 @@ package struct WatchDaemon: Sendable {
             reading.crowdedRunbooks = machine.crowdedRunbooks
             reading.blindness = machine.blindness
             reading.hasSeenAll = machine.hasSeenAll
+            reading.hadSeenAll = reading.hadSeenAll || machine.hasSeenAll
             reading.timesHandled = machine.now
             reading.lastRound = machine.lastRound
             switch event {

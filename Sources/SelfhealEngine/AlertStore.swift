@@ -88,16 +88,22 @@ extension Engine {
     }
 
     /// Answers what these alerts end; should word of their beginning come after this, the runbooks that it asks for know it already.
-    package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws {
+    ///
+    /// - Returns: those that are news: a webhook that is delivered again says nothing of what began since.
+    package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws -> [Alert] {
+        guard !alerts.isEmpty else {
+            return []
+        }
         let now = self.clock.now.milliseconds
         let ends = alerts.map { alert in
-            let names = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert) : []
-            let known = names.map {
-                AlertRow(runbook: $0, subject: alert.subject, began: alert.began, at: now, body: "{}")
-            }
-            return AlertEnd(subject: alert.subject, known: known) { alert.ends(whatBegan: $0) }
+            let row = { AlertRow(runbook: $0, subject: alert.subject, began: alert.began, at: now, body: "{}") }
+            let known = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert).map(row) : []
+            var delivery = alert.kind == .webhook ? row("-") : nil
+            delivery?.delivery = alert.name
+            return AlertEnd(subject: alert.subject, known: known, delivery: delivery) { alert.ends(whatBegan: $0) }
         }
-        try await self.store.resolveAlerts(ends, "over before anything was begun for it")
+        let areNew = try await self.store.resolveAlerts(ends, "over before anything was begun for it")
+        return zip(alerts, areNew).filter(\.1).map(\.0)
     }
 
     /// Takes one step in forgetting old runs, as the configuration says; says which are gone, and whether there is more to do.

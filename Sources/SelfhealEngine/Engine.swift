@@ -315,32 +315,29 @@ package final class Engine: Sendable {
         let limits = binding.isUnattended ? watch.touch.unattended : watch.touch
         try await self.completeLedger(for: limits)
         let touched = TouchedTargets(limits, of: binding, history: past, ledger: self.ledger)
-        // From the outside in: what is frozen or would take away a quorum does not count as changed.
-        let limited = LimitedCommands(base: commands, touched: touched, clock: self.clock)
-        let careful = CarefulCommands(
-            base: limited,
+        let margins = Margins(
             probes: self.probes,
             inventory: binding.inventory,
             absences: self.absences,
             partitionsKept: { [eyes = self.eyes] in await eyes.partitionsKept(by: $0, in: binding.inventory) },
-            panicThreshold: binding.isUnattended ? watch.panicThreshold : nil
+            panicThreshold: binding.isUnattended ? watch.panicThreshold : nil,
+            timeout: watch.timeout
         )
         let standstill = Standstill(
             store: self.store,
-            isHalfWay: past.contains { if case .began = $0 { true } else { false } },
+            isHalfWay: !binding.changes(in: past).isEmpty,
             blindness: binding.isUnattended ? self.watch.withLock { $0?.blindness } : nil
         )
+        // Margins take seconds to ask about; a freeze is read after them, when nothing else stands between the act and the world.
+        let safeguards: [any Safeguard] = [margins, touched, standstill]
         let driver = RunDriver(
             binding: binding,
             world: RunDriver.World(
                 log: CrashSeam.around(log),
-                commands: FreezableCommands(base: careful, standstill: standstill),
-                requests: FreezableRequests(
-                    base: LimitedRequests(
-                        base: CurlRequestRunner(transfer: self.transfer),
-                        touched: touched,
-                        clock: self.clock
-                    ),
+                commands: GuardedCommands(base: commands, safeguards: safeguards),
+                requests: GuardedRequests(
+                    base: CurlRequestRunner(transfer: self.transfer),
+                    safeguards: safeguards,
                     standstill: standstill
                 ),
                 probes: self.probes,

@@ -30,7 +30,7 @@ package struct AttachedWatch: Sendable {
     /// Says why a run must not begin although people agree, if it must not.
     let admit: @Sendable (RunID) async -> String?
     /// Says why our own connection is suspect, if it is.
-    let blindness: @Sendable () -> String?
+    let blindness: @Sendable () async -> String?
     /// Hears of a freeze, or of its end, once that is durable.
     let changed: @Sendable (Freeze?, PersonName) -> Void
     /// Whether this very plan is one that may start by itself.
@@ -42,7 +42,7 @@ package struct AttachedWatch: Sendable {
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,
         admit: @escaping @Sendable (RunID) async -> String?,
-        blindness: @escaping @Sendable () -> String?,
+        blindness: @escaping @Sendable () async -> String?,
         changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
         watches: @escaping @Sendable (Plan) -> Bool,
         nextRun: @escaping @Sendable () -> RunID,
@@ -147,7 +147,21 @@ extension Engine {
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
             runs[index].isAsked = machine?.isAskedWhetherToBegin ?? false
         }
+        let window = self.configuration.watch.brakeWindow
+        for index in runs.indices
+        where runs[index].person == nil && self.clock.now.elapsed(since: runs[index].began) < window {
+            runs[index].hasActed = await self.hasActed(runs[index].run, ending: runs[index].outcome)
+        }
         return runs
+    }
+
+    /// Whether a run has changed something although its outcome does not say so; one that cannot be read may have.
+    package func hasActed(_ run: RunID, ending outcome: RunOutcome?) async -> Bool {
+        guard outcome == .cancelled || outcome == .notNeeded else {
+            return false
+        }
+        let changes = try? await self.store.binding(of: run).changes(in: self.store.events(of: run))
+        return changes?.isEmpty != true
     }
 
     /// Tells a run that this engine drives that what it was started for is over; says whether it took it.
@@ -236,97 +250,5 @@ extension Engine {
         }
         let desk = FreezeDesk(store: self.store, desk: self.desk)
         return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
-    }
-}
-
-/// Sends nothing that changes the world during a ``Standstill``.
-///
-/// What only reads is sent, and what runs already is not stopped.
-struct FreezableCommands: CommandRunner {
-    let base: any CommandRunner
-    let standstill: Standstill
-
-    func run(
-        _ act: Act,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        if let reason = await self.standstill.refusal(of: act) {
-            return CommandReport(.notSent(reason: reason))
-        }
-        return await self.base.run(act, on: node, onOutput: onOutput)
-    }
-
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
-        await self.base.inquire(act, on: node)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
-    }
-}
-
-/// The same for requests over HTTP.
-struct FreezableRequests: RequestRunner {
-    let base: any RequestRunner
-    let standstill: Standstill
-
-    func send(_ act: Act) async -> CommandReport {
-        if let reason = await self.standstill.refusal(of: act) {
-            return CommandReport(.notSent(reason: reason))
-        }
-        return await self.base.send(act)
-    }
-
-    /// Leaves in doubt what could only be found out by sending it again.
-    func inquire(_ act: Act) async -> CommandReport {
-        if act.repeating != .never, let reason = await self.standstill.refusal(of: act) {
-            return CommandReport(
-                .inDoubt(reason: "it was being sent when the engine ended, and is not sent again: \(reason)")
-            )
-        }
-        return await self.base.inquire(act)
-    }
-
-    func stop(_ effect: EffectID) async -> Bool {
-        await self.base.stop(effect)
-    }
-}
-
-/// What keeps a run from changing the world, wherever.
-final class Standstill: Sendable {
-    private let store: RunStore
-    /// Says why our own connection is suspect; nothing where people answer for the run.
-    private let blindness: (@Sendable () -> String?)?
-    private let isHalfWay: Atomic<Bool>
-
-    init(store: RunStore, isHalfWay: Bool, blindness: (@Sendable () -> String?)?) {
-        self.store = store
-        self.isHalfWay = Atomic(isHalfWay)
-        self.blindness = blindness
-    }
-
-    /// Who cannot see begins nothing and does no harm; but what a run has stopped it must be able to start, and to tidy up.
-    func refusalWhileBlind(of effect: EffectClass) -> String? {
-        let isMending = self.isHalfWay.load(ordering: .relaxed) && (effect == .starts || effect == .changes)
-        if !isMending, let reason = self.blindness?() {
-            return reason
-        }
-        self.isHalfWay.store(true, ordering: .relaxed)
-        return nil
-    }
-
-    /// Why an act must not be sent now, if it must not; a freeze that cannot be read holds.
-    fileprivate func refusal(of act: Act) async -> String? {
-        guard act.effectClass.changesTheWorld else {
-            return nil
-        }
-        do {
-            let freeze = try await FreezeDesk.freeze(in: self.store)
-            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" }
-                ?? self.refusalWhileBlind(of: act.effectClass)
-        } catch {
-            return "whether there is a freeze cannot be read: \(error)"
-        }
     }
 }

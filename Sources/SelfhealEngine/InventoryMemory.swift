@@ -16,7 +16,7 @@ extension Engine {
 
     /// Freezes everything when many nodes are gone since the last time; a person who lifts that has looked.
     ///
-    /// - Returns: the freeze, if this is why there is one now.
+    /// - Returns: the freeze, if this is a reason for it; one that was there has both reasons then.
     package func compareNodes() async throws -> Freeze? {
         let now = self.configuration.inventory.nodes.map(\.name.text)
         let text = try await self.store.setting(Self.nodesKey) ?? ""
@@ -28,8 +28,10 @@ extension Engine {
             return nil
         }
         var freeze: Freeze?
-        if let loss = InventoryLoss(from: before, to: now), try await self.freeze() == nil {
-            let new = Freeze(by: Self.watchName, because: loss.text, since: self.clock.now)
+        if let loss = InventoryLoss(from: before, to: now) {
+            let old = try await self.freeze()
+            let reason = old.map { "\($0.because); besides, \(loss.text)" } ?? loss.text
+            let new = Freeze(by: old?.by ?? Self.watchName, because: reason, since: old?.since ?? self.clock.now)
             // First, so that an end in between loses nothing but the reason.
             try await FreezeDesk.keep(new, in: self.store)
             freeze = new

@@ -14,14 +14,22 @@ import WorldAdapters
 /// The targets that one run has changed, held to the limits of the configuration.
 ///
 /// They are counted again from the journal when a run is taken up, so that no restart gives it more.
-final class TouchedTargets: Sendable {
+final class TouchedTargets: Safeguard {
     private let limits: TouchLimits
     private let inventory: Inventory
     private let ledger: TouchLedger
+    private let clock: any WallClock
     /// By how many acts each was changed, those under way included.
     private let touched: Mutex<[NodeName: Int]>
 
-    init(_ limits: TouchLimits, of binding: RunBinding, history: [RunEvent], ledger: TouchLedger = TouchLedger()) {
+    init(
+        _ limits: TouchLimits,
+        of binding: RunBinding,
+        history: [RunEvent],
+        ledger: TouchLedger = TouchLedger(),
+        clock: any WallClock = SystemWallClock()
+    ) {
+        self.clock = clock
         self.limits = limits
         self.inventory = binding.inventory
         self.ledger = ledger
@@ -32,36 +40,15 @@ final class TouchedTargets: Sendable {
 
     /// When each target was last changed by a run, from its journal.
     static func touches(of binding: RunBinding, in history: [RunEvent]) -> [NodeName: Instant] {
-        guard !history.isEmpty else {
-            return [:]
+        let touches = binding.changes(in: history).compactMap { act, moment in
+            act.changedTarget(in: binding.inventory).map { ($0, moment) }
         }
-        var machine = RunMachine(binding: binding)
-        var targets: [EffectID: NodeName] = [:]
-        var touches: [NodeName: Instant] = [:]
-        var before: [EffectID: Instant?] = [:]
-        for event in history {
-            switch event {
-            case .began(let effect, let moment):
-                if let target = targets[effect] {
-                    before[effect] = touches.updateValue(moment, forKey: target)
-                }
-            case .ended(let effect, let report, _):
-                // Nothing of it ran, so nothing was changed.
-                if case .notSent = report.ending, let target = targets[effect], let earlier = before[effect] {
-                    touches[target] = earlier
-                }
-            default: break
-            }
-            // A journal that contradicts its plan stops the run where it is driven.
-            for case .act(let act) in (try? machine.handle(event)) ?? [] {
-                targets[act.effect] = act.changedTarget(in: binding.inventory)
-            }
-        }
-        return touches
+        return Dictionary(touches) { $1 }
     }
 
     /// Sends an act unless it would change too much; an act of which nothing ran has changed nothing.
-    func send(_ act: Act, at moment: Instant, by body: () async -> CommandReport) async -> CommandReport {
+    func send(_ act: Act, by body: () async -> CommandReport) async -> CommandReport {
+        let moment = self.clock.now
         guard let target = act.changedTarget(in: self.inventory) else {
             return await body()
         }
@@ -69,7 +56,7 @@ final class TouchedTargets: Sendable {
             return CommandReport(.notSent(reason: reason))
         }
         let report = await body()
-        if case .notSent = report.ending {
+        if report.wasNeverSent {
             self.takeBack(target, at: moment)
         }
         return report
@@ -169,75 +156,5 @@ extension Engine {
             }
         }
         self.ledger.add(touches, completing: true)
-    }
-}
-
-/// Sends nothing that would change more targets than may be.
-struct LimitedCommands: CommandRunner {
-    let base: any CommandRunner
-    let touched: TouchedTargets
-    let clock: any WallClock
-
-    func run(
-        _ act: Act,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        await self.touched.send(act, at: self.clock.now) {
-            await self.base.run(act, on: node, onOutput: onOutput)
-        }
-    }
-
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
-        await self.base.inquire(act, on: node)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
-    }
-}
-
-/// The same for requests over HTTP.
-struct LimitedRequests: RequestRunner {
-    let base: any RequestRunner
-    let touched: TouchedTargets
-    let clock: any WallClock
-
-    func send(_ act: Act) async -> CommandReport {
-        await self.touched.send(act, at: self.clock.now) { await self.base.send(act) }
-    }
-
-    func inquire(_ act: Act) async -> CommandReport {
-        await self.base.inquire(act)
-    }
-
-    func stop(_ effect: EffectID) async -> Bool {
-        await self.base.stop(effect)
-    }
-}
-
-extension Act {
-    /// What counts as changed by it; nothing for what only reads, and for commands on the engine's own machine.
-    ///
-    /// A request changes the node that it is sent to. A host that is no node of the inventory is a target all the same, and counts by its name.
-    fileprivate func changedTarget(in inventory: Inventory) -> NodeName? {
-        guard self.effectClass.changesTheWorld else {
-            return nil
-        }
-        guard case .request(let request) = self.command else {
-            return self.target
-        }
-        return inventory.nodes.first { $0.host == request.host }?.name ?? NodeName(request.host)
-    }
-}
-
-extension Act.Request {
-    /// The host in the address, without user, port and brackets.
-    fileprivate var host: String {
-        let afterScheme = self.url.firstRange(of: "://").map { self.url[$0.upperBound...] } ?? self.url[...]
-        let authority = afterScheme.prefix { !"/?#".contains($0) }
-        let place = authority.lastIndex(of: "@").map { authority[authority.index(after: $0)...] } ?? authority
-        let host = place.first == "[" ? place.dropFirst().prefix { $0 != "]" } : place.prefix { $0 != ":" }
-        return host.lowercased()
     }
 }

@@ -24,6 +24,11 @@ package struct SystemWallClock: WallClock {
         Instant(milliseconds: Self.origin.wall + Self.read(CLOCK_BOOTTIME) - Self.origin.boot)
     }
 
+    /// How far the machine's clock has been set ahead since; below zero when it was set back.
+    package var offset: Milliseconds {
+        Milliseconds(Self.read(CLOCK_REALTIME) - self.now.milliseconds)
+    }
+
     /// Sleeps by the clock that goes on while the machine is suspended, in slices.
     package func sleep(until moment: Instant) async {
         while !Task.isCancelled {

@@ -76,6 +76,7 @@ import Testing
     @Test func `what nobody watches any more is answered, and not kept for ever`() throws {
         var watching = Self.watching(try Self.plan())
         watching.send(.alerted([Self.accepted(1, Self.alert("k1", severity: "info"))], at: watching.now))
+        watching.wait(.minutes(61))
         #expect(watching.answered.map(\.number) == [1])
         #expect(watching.machine.waitingAlerts == 0)
     }

@@ -132,4 +132,79 @@ import Testing
         #expect(next.launches.isEmpty)
         #expect(next.told.contains { $0.contains("still holds") } == (outcome == .succeeded))
     }
+
+    @Test(arguments: [(Milliseconds.minutes(1), 1), (.minutes(61), 0)])
+    func `an alert outlasts a slip in its runbook for an hour, and people hear of it`(
+        span: Milliseconds,
+        runs: Int
+    ) throws {
+        var watching = Watching([try Self.plan()], alerts: [Self.alert(1)], freeze: Self.freeze)
+        watching.reconfigure([])
+        watching.reconfigure([])
+        #expect(watching.told.count { $0.hasPrefix("No runbook") } == 1)
+        watching.wait(span)
+        watching.reconfigure([try Self.plan()])
+        watching.send(.thawed(by: "ada", at: watching.now))
+        watching.wait(.minutes(1))
+        #expect(watching.launches.count == runs && watching.answered.count == 1 - runs)
+    }
+
+    @Test(arguments: [true, false]) func `a run that was cancelled counts for the brake if it had acted`(
+        hasActed: Bool
+    ) throws {
+        var watching = Watching([try Self.plan()], alerts: [Self.alert(1)])
+        watching.send(.runEnded(watching.run(1), .cancelled, hasActed: hasActed, at: watching.now))
+        watching.send(.alerted([Self.alert(2, about: "n1", job: "b")], at: watching.now))
+        watching.wait(.minutes(30))
+        #expect(watching.launches.map(\.plan.asksWhetherToBegin) == [false, hasActed])
+    }
+
+    @Test func `a yes begins nothing that is not watched any more`() throws {
+        var watching = Watching([try Self.plan("approve")], alerts: [Self.alert(1)])
+        watching.reconfigure([])
+        var machine = watching.machine
+        #expect(machine.admit("run-1")?.contains("not watched") == true)
+    }
+
+    @Test func `another label on some node does not make one failure two`() throws {
+        let plan = try Watching.plan()
+        var watching = Watching([plan], down: ["n1"])
+        watching.wait(.minutes(1))
+        watching.end(1)
+        var inventory = Watching.inventory(nodes: 3)
+        inventory.nodes[2].labels = ["edited": "yes"]
+        watching.reconfigure([plan], inventory: inventory)
+        watching.wait(.minutes(30))
+        #expect(watching.launches.count == 1)
+    }
+
+    @Test(arguments: [(["n1"] as [NodeName], TargetCount.number(3)), (["n1", "n2"], .number(1))])
+    func `above the panic threshold nodes are taken down one at a time`(down: [NodeName], size: TargetCount) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            targets: { nodes: { role: node } }
+            triggers: [{ condition: "nodes.exists(n, n.health == 'down')", for: 20s }]
+            autonomy: approve
+            mass_failure: true
+            steps: [{ id: act, run: { targets: nodes, service: app, do: restart, batch: { size: 3 } } }]
+            """
+        )
+        var watching = Watching([plan], down: down)
+        watching.wait(.minutes(1))
+        let states = try #require(watching.launches.first).plan.states
+        #expect(states.compactMap { if case .run(let run) = $0.state.action { run.batch.size } else { nil } } == [size])
+    }
+
+    @Test func `a storm about one runbook does not silence another`() throws {
+        let settings = Watching.settings { $0.askFrom = [] }
+        var watching = Watching(
+            [try Self.plan("approve"), try Watching.plan("other", autonomy: "approve")],
+            settings: settings
+        )
+        watching.send(.alerted((1...30).map { Self.alert($0) }, at: watching.now))
+        watching.answer(["serving": .bool(false)], from: "n1")
+        watching.wait(.minutes(2))
+        #expect(watching.told.contains { $0.hasPrefix("'other' does not start") })
+    }
 }

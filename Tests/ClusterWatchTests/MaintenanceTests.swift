@@ -195,4 +195,14 @@ import Testing
         }
         #expect(watching.machine.flappingNodes.isEmpty)
     }
+
+    @Test func `a window goes by the clock as it was set, and people hear that it was`() throws {
+        var watching = try Self.watching([try Self.window("1970-01-01 01:00", "1970-01-01 02:00")], at: Self.minute(0))
+        watching.send(.clockWasSet(ahead: .minutes(90), at: watching.now))
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(29))
+        #expect(watching.launches.isEmpty && watching.told.first?.contains("set ahead by 1h30m") == true)
+        watching.wait(.minutes(2))
+        #expect(watching.launches.count == 1)
+    }
 }

@@ -125,9 +125,10 @@ struct Watching {
     mutating func reconfigure(
         _ plans: [Plan],
         nodes count: Int = 3,
+        inventory given: Inventory? = nil,
         settings: WatchSettings = Watching.settings()
     ) {
-        let inventory = Self.inventory(nodes: count)
+        let inventory = given ?? Self.inventory(nodes: count)
         let effects = self.machine.reconfigure(
             settings: settings,
             inventory: inventory,

@@ -123,6 +123,12 @@ import Testing
         let again = try await RawClient.post(port: service.port, "/webhooks/told", other, headers: right)
         #expect(again.text == "taken: 0, known: 1, over: 0\n")
         try await Self.wait(for: ["w"], in: folder)
+        // So it is with its end, which would otherwise end what has begun since.
+        let (end, key) = (#"{"event_id":"w","status":"resolved"}"#, right.merging(["Idempotency-Key": "two"]) { $1 })
+        for over in [1, 0] {
+            let answer = try await RawClient.post(port: service.port, "/webhooks/told", end, headers: key)
+            #expect(answer.text == "taken: 0, known: 0, over: \(over)\n")
+        }
         try await service.stop()
         try FileManager.default.removeItem(atPath: folder)
     }

@@ -28,6 +28,10 @@ import Testing
         #expect(freeze.because.hasPrefix("the configuration has lost 3 of its 5 nodes at once (n3, n4, n5)"))
         #expect(try await second.freeze() == freeze)
         #expect(try await second.compareNodes() == nil)
+
+        configuration.inventory.nodes = []
+        try second.reconfigure(configuration)
+        #expect(try await second.compareNodes()?.because.contains("; besides, the configuration has lost 2") == true)
         await second.close()
     }
 }

@@ -14,8 +14,9 @@ import Testing
         let folder = "/tmp/selfheal-standstill-\(UUID().uuidString)"
         let store = try RunStore.open(folder: folder, mode: .engine)
         let standstill = Standstill(store: store, isHalfWay: isHalfWay) { "blind" }
-        let effects = EffectClass.allCases.filter(\.changesTheWorld)
-        #expect(Set(effects.filter { standstill.refusalWhileBlind(of: $0) == nil }) == Set(allowed))
+        for effect in EffectClass.allCases.filter(\.changesTheWorld) {
+            #expect(await (standstill.refusalWhileBlind(of: effect) == nil) == allowed.contains(effect))
+        }
         await store.close()
         try FileManager.default.removeItem(atPath: folder)
     }

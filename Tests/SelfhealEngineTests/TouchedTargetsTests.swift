@@ -68,11 +68,8 @@ import Testing
         at now: Instant = Instant(milliseconds: 1_000)
     ) async throws -> (sent: [NodeName], refused: [String], events: [RunEvent]) {
         let recorder = Recorder()
-        let commands = LimitedCommands(
-            base: recorder,
-            touched: TouchedTargets(limits, of: binding, history: [], ledger: ledger),
-            clock: ManualClock(now)
-        )
+        let touched = TouchedTargets(limits, of: binding, history: [], ledger: ledger, clock: ManualClock(now))
+        let commands = GuardedCommands(base: recorder, safeguards: [touched])
         var machine = RunMachine(binding: binding)
         var (events, refused, sent): ([RunEvent], [String], Int) = ([.started(at: now)], [], 0)
         var effects = try machine.handle(events[0])
@@ -138,9 +135,9 @@ import Testing
             return
         }
         let moment = Instant(milliseconds: 1_000)
-        _ = await touched.send(act, at: moment) { CommandReport(.notSent(reason: "frozen")) }
+        _ = await touched.send(act) { CommandReport(.notSent(reason: "frozen")) }
         #expect(touched.refusal(of: "n2", at: moment) == nil)
-        _ = await touched.send(act, at: moment) { CommandReport(.exited(status: 0)) }
+        _ = await touched.send(act) { CommandReport(.exited(status: 0)) }
         #expect(touched.refusal(of: "n3", at: moment) != nil)
     }
 
@@ -166,8 +163,8 @@ import Testing
         var binding = try Self.binding()
         binding.plan = plan
         let now = Instant(milliseconds: 1_000)
-        let touched = TouchedTargets(TouchLimits(perRun: 2), of: binding, history: [])
-        let requests = LimitedRequests(base: Answerer(), touched: touched, clock: ManualClock(now))
+        let touched = TouchedTargets(TouchLimits(perRun: 2), of: binding, history: [], clock: ManualClock(now))
+        let requests = GuardedRequests(base: Answerer(), safeguards: [touched])
         var machine = RunMachine(binding: binding)
         var events: [RunEvent] = [.started(at: now)]
         var effects = try machine.handle(events[0])

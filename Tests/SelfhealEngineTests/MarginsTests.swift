@@ -11,13 +11,15 @@ import Testing
 @testable import SelfhealEngine
 
 /// No act of ours takes away a quorum, whatever a runbook says.
-@Suite struct CarefulCommandsTests {
+@Suite struct MarginsTests {
     /// Members that answer as they are told.
     private struct Eyes: ProbeRunner {
         let serving: [NodeName: Bool]
+        /// What they say when they are asked themselves.
+        var own: [NodeName: Bool] = [:]
 
         func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
-            []
+            self.own.map { ProbeReport(target: $0, facts: ["answered": .bool(true), "serving": .bool($1)]) }
         }
 
         func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
@@ -87,12 +89,16 @@ import Testing
         role: String = "zookeeper"
     ) async throws -> CommandReport.Ending {
         let inventory = Self.members(count, role: role)
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: Hand(),
-            probes: Eyes(serving: serving),
-            inventory: inventory,
-            absences: Absences(),
-            partitionsKept: { _ in nil }
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: serving),
+                    inventory: inventory,
+                    absences: Absences(),
+                    partitionsKept: { _ in nil }
+                )
+            ]
         )
         let act = try Self.act(effect, on: inventory)
         return await commands.run(act, on: inventory["zk1"]) { _ in }.ending
@@ -134,12 +140,16 @@ import Testing
     @Test func `of two acts at once the second does not count on what the first takes down`() async throws {
         let inventory = Self.members(3)
         let hand = Hand(isSlow: true)
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: hand,
-            probes: Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]),
-            inventory: inventory,
-            absences: Absences(),
-            partitionsKept: { _ in nil }
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]),
+                    inventory: inventory,
+                    absences: Absences(),
+                    partitionsKept: { _ in nil }
+                )
+            ]
         )
         let act = try Self.act("restarts", on: inventory)
         async let first = commands.run(act, on: inventory["zk1"]) { _ in }
@@ -147,7 +157,7 @@ import Testing
             #expect(node == "zk1")
             break
         }
-        let second = await commands.run(act, on: inventory["zk2"]) { _ in }
+        let second = await commands.run(act.sent(to: "zk2"), on: inventory["zk2"]) { _ in }
         guard case .notSent(let reason) = second.ending else {
             Issue.record("the second was sent: \(second)")
             return
@@ -172,13 +182,17 @@ import Testing
         for index in inventory.nodes.indices {
             inventory.nodes[index].monitor = .tcp(port: "broker")
         }
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: Hand(),
-            probes: Eyes(serving: serving),
-            inventory: inventory,
-            absences: Absences(),
-            partitionsKept: { _ in nil },
-            panicThreshold: threshold
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: serving),
+                    inventory: inventory,
+                    absences: Absences(),
+                    partitionsKept: { _ in nil },
+                    panicThreshold: threshold
+                )
+            ]
         )
         return await commands.run(try Self.act(effect, on: inventory), on: inventory["zk1"]) { _ in }.ending
     }
@@ -209,23 +223,27 @@ import Testing
         for index in inventory.nodes.indices {
             inventory.nodes[index].monitor = .tcp(port: "broker")
         }
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: Hand(),
-            probes: Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]),
-            inventory: inventory,
-            absences: Absences(),
-            partitionsKept: { _ in nil },
-            panicThreshold: 40
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]),
+                    inventory: inventory,
+                    absences: Absences(),
+                    partitionsKept: { _ in nil },
+                    panicThreshold: 40
+                )
+            ]
         )
         let stop = try Self.act("stops", on: inventory)
         var sent: [Bool] = []
         for node in inventory.nodes {
-            sent.append(await commands.run(stop, on: node) { _ in }.ending == Self.done)
+            sent.append(await commands.run(stop.sent(to: node.name), on: node) { _ in }.ending == Self.done)
         }
         #expect(sent == [true, false, false])
         // One that is started again is there again.
         _ = await commands.run(try Self.act("starts", on: inventory), on: inventory["zk1"]) { _ in }
-        #expect(await commands.run(stop, on: inventory["zk2"]) { _ in }.ending == Self.done)
+        #expect(await commands.run(stop.sent(to: "zk2"), on: inventory["zk2"]) { _ in }.ending == Self.done)
     }
 
     // MARK: Brokers
@@ -242,12 +260,16 @@ import Testing
     @Test(arguments: [(nil, true), (0, true), (12, false)] as [(Int?, Bool)])
     func `a broker is kept that partitions need to take writes`(kept: Int?, isSent: Bool) async throws {
         let inventory = Self.brokers()
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: Hand(),
-            probes: Eyes(serving: [:]),
-            inventory: inventory,
-            absences: Absences(),
-            partitionsKept: { _ in kept }
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: [:]),
+                    inventory: inventory,
+                    absences: Absences(),
+                    partitionsKept: { _ in kept }
+                )
+            ]
         )
         let ending = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }.ending
         #expect((ending == Self.done) == isSent)
@@ -260,16 +282,47 @@ import Testing
         let inventory = Self.brokers()
         let absences = Absences()
         _ = absences.begin("zk2")
-        let commands = CarefulCommands(
+        let commands = GuardedCommands(
             base: Hand(),
-            probes: Eyes(serving: [:]),
-            inventory: inventory,
-            absences: absences,
-            partitionsKept: { _ in 0 }
+            safeguards: [
+                Margins(
+                    probes: Eyes(serving: [:]),
+                    inventory: inventory,
+                    absences: absences,
+                    partitionsKept: { _ in 0 }
+                )
+            ]
         )
         let act = try Self.act("restarts", on: inventory)
         #expect(await commands.run(act, on: inventory["zk1"]) { _ in }.ending != Self.done)
         absences.end("zk2")
         #expect(await commands.run(act, on: inventory["zk1"]) { _ in }.ending == Self.done)
+    }
+
+    @Test(arguments: [["zk1": false, "zk2": false, "zk3": true], ["zk1": true, "zk2": true, "zk3": true]])
+    func `what members say counts for more than what their monitors do`(seen: [NodeName: Bool]) async throws {
+        let inventory = Self.members(3)
+        let eyes = Eyes(serving: seen, own: ["zk1": true, "zk2": false, "zk3": true])
+        let margins = Margins(probes: eyes, inventory: inventory, absences: Absences()) { _ in nil }
+        let report = await margins.send(try Self.act("stops", on: inventory)) { CommandReport(Self.done) }
+        #expect(report.wasNeverSent)
+    }
+
+    @Test func `a request to a member's host is held to the same margin`() async throws {
+        let inventory = Self.members(3)
+        var act = try Self.act("stops", on: inventory)
+        act.target = nil
+        act.command = .request(.init(method: "POST", url: "http://zk1:80/stop", headers: [], body: nil, expected: []))
+        let eyes = Eyes(serving: ["zk1": true, "zk2": true])
+        let margins = Margins(probes: eyes, inventory: inventory, absences: Absences()) { _ in nil }
+        #expect(await margins.send(act) { CommandReport(Self.done) }.wasNeverSent)
+    }
+}
+
+extension Act {
+    fileprivate func sent(to node: NodeName) -> Act {
+        var act = self
+        act.target = node
+        return act
     }
 }

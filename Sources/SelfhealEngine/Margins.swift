@@ -11,8 +11,7 @@ import Synchronization
 
 /// Sends nothing that would take away a quorum, or writes from partitions, by what members and brokers say right before; and of what nobody has asked
 /// for, nothing that would take down too many of a kind.
-struct CarefulCommands: CommandRunner {
-    let base: any CommandRunner
+struct Margins: Safeguard {
     let probes: any ProbeRunner
     let inventory: Inventory
     let absences: Absences
@@ -20,24 +19,26 @@ struct CarefulCommands: CommandRunner {
     let partitionsKept: @Sendable (Node) async -> Int?
     /// Above which share of a kind being down, in percent, nothing more of it is taken down; nothing where people answer for that.
     var panicThreshold: Int?
+    /// How long a member has to answer.
+    var timeout = Milliseconds.seconds(3)
 
-    func run(
-        _ act: Act,
-        on node: Node?,
-        onOutput: @escaping @Sendable (CommandOutput) -> Void
-    ) async -> CommandReport {
-        guard let node, act.effectClass.takesDown else {
-            if let node, act.effectClass.changesTheWorld {
+    func send(_ act: Act, by body: () async -> CommandReport) async -> CommandReport {
+        guard let node = act.changedTarget(in: self.inventory).flatMap({ self.inventory[$0] }) else {
+            return await body()
+        }
+        guard act.effectClass.takesDown else {
+            let report = await body()
+            if !report.wasNeverSent {
                 self.absences.comesBack(node.name)
             }
-            return await self.base.run(act, on: node, onOutput: onOutput)
+            return report
         }
         // Of two acts at once the second counts on nothing that the first may take away.
         let (others, underWay) = self.absences.begin(node.name)
         var isGone = false
         defer { self.absences.end(node.name, isGone: isGone) }
         if let margin = QuorumMargin(taking: node, in: self.inventory) {
-            let reports = await self.probes.observe(margin.voters, in: self.inventory)
+            let reports = await self.ask(margin.voters, areControllers: !node.roles.contains("zookeeper"))
             if let reason = margin.refusal(seeing: reports, besides: others) {
                 return CommandReport(.notSent(reason: reason))
             }
@@ -56,12 +57,18 @@ struct CarefulCommands: CommandRunner {
         {
             return CommandReport(.notSent(reason: reason))
         }
-        let report = await self.base.run(act, on: node, onOutput: onOutput)
-        if case .notSent = report.ending {
-            return report
-        }
-        isGone = act.effectClass != .restarts
+        let report = await body()
+        isGone = !report.wasNeverSent && act.effectClass != .restarts
         return report
+    }
+
+    /// What voters say of their quorum themselves, and only where they do not, what monitors say: those may tell of a port, or of an exporter.
+    private func ask(_ voters: [NodeName], areControllers: Bool) async -> [ProbeReport] {
+        let question: ProbeOrder.Question = areControllers ? .kafka([.quorum]) : .zookeeper([.srvr])
+        let order = ProbeOrder(question: question, targets: voters, timeout: self.timeout)
+        async let seen = self.probes.observe(voters, in: self.inventory)
+        let said = await self.probes.probe(order, in: self.inventory)
+        return await said.filter { $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil } + seen
     }
 
     private func refusal(ofTaking broker: Node, besides others: Set<NodeName>) async -> String? {
@@ -77,14 +84,6 @@ struct CarefulCommands: CommandRunner {
         }
         return
             "without \(broker.name) there would be too few replicas in sync for writes to \(count.counted("partition")) (min.insync.replicas)"
-    }
-
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
-        await self.base.inquire(act, on: node)
-    }
-
-    func stop(_ effect: EffectID) async {
-        await self.base.stop(effect)
     }
 }
 
