@@ -28,6 +28,7 @@ sed -E \
     -e 's/^( +)hosts: \{ host: [a-z0-9]+ \}/\1title: { host: kafka1 }/' \
     -e "s/^( +)run: \['true'\]\$/\1finish: { outcome: succeeded }/" \
     -e 's/^( +)next: end$/\1title: ends/' \
+    -e "s/^( +)run: \[(logger, .*)\]\$/\1run: { targets: kafka, command: [\2], effect: changes }/" \
     -e "s/^( +)run: \[(.*)\]\$/\1run: { targets: kafka, command: [\2], effect: restarts }/" \
     -e 's/retry: \{ times: ([0-9]+), delay: ([0-9a-z]+) \}/retry: { attempts: \1, initial: \2 }/' \
     -e 's/steps\.([a-z0-9]+)\.ok/steps.\1.succeeded/g' \

@@ -59,11 +59,14 @@ extension EverydayReader {
             end = index
         }
         self.index = end
+        let span = self.span(from: start)
+        // Nearly every scalar is its own map, and each copy of one that holds the file has to count that.
+        let isASCII = span.end.column - start.column == end - start.offset
         return YAMLScalar(
             text: self.string(start.offset..<end),
             style: .plain,
-            span: self.span(from: start),
-            file: self.file
+            span: span,
+            file: isASCII ? nil : self.file
         )
     }
 

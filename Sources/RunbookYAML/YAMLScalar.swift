@@ -19,7 +19,7 @@ package struct YAMLScalar: Hashable, Sendable {
     package var style: Style
     /// Quotes and block header included.
     package var span: SourceSpan
-    /// Where positions inside the text are looked up; without it they are all the whole scalar's.
+    /// Where positions inside the text are looked up; without it they are all the whole scalar's, unless that is plain ASCII on one line.
     private let file: SourceFile?
 
     package init(text: String, style: Style, span: SourceSpan, file: SourceFile? = nil) {

@@ -27,7 +27,12 @@ package struct YAMLScalarMap: Sendable {
         self.whole = scalar.span
         self.file = file
         guard let file else {
-            self.pieces = []
+            let (start, end, count) = (scalar.span.start, scalar.span.end, scalar.text.utf8.count)
+            let isVerbatim =
+                scalar.style == .plain && count > 0 && start.line == end.line && end.offset - start.offset == count
+                && end.column - start.column == count
+            let whole = Piece(textStart: 0, textLength: count, sourceStart: start.offset, sourceLength: count)
+            self.pieces = isVerbatim ? [whole] : []
             return
         }
         self.pieces = ScalarTracer.pieces(of: scalar, in: file) ?? []
@@ -37,13 +42,24 @@ package struct YAMLScalarMap: Sendable {
     package var isExact: Bool { !self.pieces.isEmpty }
 
     package func span(ofUTF8Range range: Range<Int>) -> SourceSpan {
-        guard let file = self.file, let last = self.pieces.last else { return self.whole }
+        guard let last = self.pieces.last else { return self.whole }
         let end = last.textStart + last.textLength
         let lower = min(max(range.lowerBound, 0), end)
         let upper = min(max(range.upperBound, lower), end)
         let start = self.sourceStart(of: lower)
-        guard upper > lower else { return file.span(utf8Range: start..<start) }
-        return file.span(utf8Range: start..<max(start, self.sourceEnd(of: upper)))
+        let range = start..<(upper > lower ? max(start, self.sourceEnd(of: upper)) : start)
+        return self.file?.span(utf8Range: range)
+            ?? SourceSpan(
+                self.whole.pathNumber,
+                start: self.position(range.lowerBound),
+                end: self.position(range.upperBound)
+            )
+    }
+
+    /// In a scalar that has a column for each of its bytes.
+    private func position(_ offset: Int) -> SourcePosition {
+        let start = self.whole.start
+        return SourcePosition(line: start.line, column: start.column + offset - start.offset, offset: offset)
     }
 
     private func sourceStart(of position: Int) -> Int {
