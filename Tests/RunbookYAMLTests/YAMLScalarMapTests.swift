@@ -82,11 +82,18 @@ import Testing
         #expect(try Self.scalar(in: source).span(ofUTF8Range: 1..<99) == source["❶"])
     }
 
-    @Test func `a scalar without a file is its whole span`() {
-        let span = SourceFile(path: "f", text: "abc").wholeSpan
-        let scalar = YAMLScalar(text: "abc", style: .plain, span: span)
+    @Test(arguments: [("'abc'", "abc", YAMLScalar.Style.singleQuoted), ("äbc", "äbc", .plain), ("a\nc", "a c", .plain)])
+    func `a scalar without a file is its whole span`(written: String, text: String, style: YAMLScalar.Style) {
+        let span = SourceFile(path: "f", text: written).wholeSpan
+        let scalar = YAMLScalar(text: text, style: style, span: span)
         #expect(!scalar.map.isExact)
-        #expect(scalar.span(ofUTF8Range: 1..<2) == span)
+        #expect(scalar.span(ofUTF8Range: 2..<3) == span)
+    }
+
+    @Test func `plain ASCII on one line needs no file`() {
+        let file = SourceFile(path: "f", text: "abc")
+        let scalar = YAMLScalar(text: "abc", style: .plain, span: file.wholeSpan)
+        #expect(scalar.span(ofUTF8Range: 1..<2) == file.span(utf8Range: 1..<2))
     }
 
     // Goal: the tracer follows libyaml through every text, not only through the tidy ones above.
