@@ -62,7 +62,7 @@ struct CommandLane: Hashable, Sendable {
     private(set) var phase: Phase = .idle
     var attempt = 0
     /// When the first attempt began.
-    private var firstAt: Instant?
+    private(set) var firstAt: Instant?
     /// Sendings that a crash of the engine kept from leaving; they are no tries of the command.
     private(set) var unsent = 0
     /// Whether the command under way began in an earlier life of the engine.
@@ -246,7 +246,7 @@ struct CommandLane: Hashable, Sendable {
         switch self.phase {
         case .acting(let act, hasBegun: true): context.ask(for: .stop(act.value.effect))
         case .acting(let act, hasBegun: false):
-            context.withdraw(act.value.effect)
+            context.withdraw(.act(act.value))
             self.finish(.cancelled, reason: "stopped before it was sent", step, &context)
         case .proving(let proof, _), .betweenProofs(let proof, _):
             if let doubt = proof.doubt {

@@ -18,8 +18,8 @@ struct RunContext: Hashable, Sendable {
     /// The step that last failed, and why; what `run.step` and `run.reason` say.
     var failedStep = ""
     var reason = ""
-    /// A person has cancelled the run, which alone stops a called runbook that undoes.
-    var isCancelled = false
+    /// The event being handled is a person's cancel, which alone stops a called runbook that undoes.
+    var isCancelling = false
     /// What happened and can be undone, in the order in which it happened.
     var undoable: [UndoEntry] = []
     /// Acts that ended in doubt and were not settled since; what of them is left when the run is over, people must settle.
@@ -88,9 +88,10 @@ struct RunContext: Hashable, Sendable {
         self.add(effect)
     }
 
-    /// Takes back an act that the event being handled has brought about: whoever is asked for one sends it.
-    mutating func withdraw(_ effect: EffectID) {
-        self.effects.removeAll { if case .act(let act) = $0 { act.effect == effect } else { false } }
+    /// Takes back what the event being handled has brought about, and says whether it had: whoever is asked for something does it.
+    @discardableResult
+    mutating func withdraw(_ effect: RunEffect) -> Bool {
+        self.effects.lastIndex(of: effect).map { self.effects.remove(at: $0) } != nil
     }
 
     mutating func note(_ note: RunNote) {

@@ -143,7 +143,8 @@ package struct RunMachine: Hashable, Sendable {
         if runbook.isFailing {
             reason = "\(self.context.reason); \(reason)"
         }
-        self.context.isCancelled = true
+        self.context.isCancelling = true
+        defer { self.context.isCancelling = false }
         self.move { runbook, context in runbook.cancel(because: reason, &context) }
     }
 

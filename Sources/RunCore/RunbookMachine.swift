@@ -12,7 +12,8 @@ import RunVocabulary
 ///                 └ cancel ─────────────────────────────────────────┘
 /// ```
 ///
-/// *Undoing* is passed through unless `on_failure` says `undo: true`. `finally` is walked at every end, and nothing stops it.
+/// *Undoing* is passed through unless `on_failure` says `undo: true`. `finally` is walked at every end, and nothing stops it. What is done
+/// to tidy up is undone by no caller.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
         case enter
@@ -187,6 +188,7 @@ struct RunbookMachine: Hashable, Sendable {
                 return nil
             }
             self.restoreReason(&context)
+            context.forgetUndoable(under: "\(self.prefix)finally/")
             return self.end()
         case .ready, .over: return nil
         }
@@ -231,7 +233,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.enterOnFailure(&context)
         }
         let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
-        context.undoable.removeAll { $0.key.text.hasPrefix(self.prefix) }
+        context.forgetUndoable(under: self.prefix)
         self.keepReason(context)
         self.stage = .undoing(Held(UndoMachine(mine)))
         return self.make(.enter, &context)
@@ -241,6 +243,7 @@ struct RunbookMachine: Hashable, Sendable {
         if !self.isCancelled {
             self.restoreReason(&context)
         }
+        context.forgetUndoable(under: "undo/\(self.prefix)")
         if case .stopped(let reason) = ending, !self.prefix.isEmpty {
             let call = StepKey(String(self.prefix.dropLast()))
             context.undoable.append(UndoEntry(halfUndone: call, self.regions.main, because: reason))
@@ -272,6 +275,7 @@ struct RunbookMachine: Hashable, Sendable {
         if !self.isCancelled {
             self.restoreReason(&context)
         }
+        context.forgetUndoable(under: "\(self.prefix)on_failure/")
         switch ending {
         case .finished(let outcome, let reason):
             self.verdict = outcome

@@ -131,7 +131,9 @@ struct StepMachine: Hashable, Sendable {
             return completion
         }
         completion.outcome = stopping.outcome
-        completion.reason = stopping.reason
+        // What a called runbook leaves to people must not be lost behind that.
+        let left = completion.runOutcome == .escalated ? completion.reason : nil
+        completion.reason = left.map { "\(stopping.reason); \($0)" } ?? stopping.reason
         completion.finish = nil
         return completion
     }
@@ -143,18 +145,23 @@ struct StepMachine: Hashable, Sendable {
             // A cancel that comes while a deadline is being enforced is the stronger word.
             self.stopping = outcome == .cancelled ? stop : self.stopping
             switch self.phase {
-            case .looping, .branching, .calling: return context.isCancelled ? self.moveNested(.stop, &context) : nil
+            case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
             case .guarding, .preparing, .probing, .watching, .commanding, .asking, .telling, .pausing, .over: return nil
             }
         }
         self.stopping = stop
         switch self.phase {
-        case .asking:
-            context.ask(for: .closeGate(self.key))
+        case .asking(let gate):
+            if !context.withdraw(.openGate(gate.gate)) {
+                context.ask(for: .closeGate(self.key))
+            }
+            return stop.completion
+        case .telling(let notice):
+            context.withdraw(.tell(notice))
             return stop.completion
         case .commanding, .looping, .branching, .calling:
             return self.moveNested(.stop, &context)
-        case .guarding, .preparing, .probing, .watching, .telling, .pausing, .over:
+        case .guarding, .preparing, .probing, .watching, .pausing, .over:
             return stop.completion
         }
     }

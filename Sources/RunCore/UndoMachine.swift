@@ -169,7 +169,7 @@ extension SequenceMachine {
                 return
             }
             // Undoing it as a whole takes the place of undoing what it did step by step.
-            context.undoable.removeAll { $0.key.text.hasPrefix("\(step.key)/") }
+            context.forgetUndoable(under: "\(step.key)/")
             context.undoable.append(UndoEntry(of: step.key, region, in: context))
             return
         }
@@ -200,6 +200,15 @@ extension SequenceMachine {
                 hasHappened: hasHappened
             )
         )
+    }
+}
+
+extension RunContext {
+    /// Of the steps whose keys begin so.
+    mutating func forgetUndoable(under prefix: @autoclosure () -> String) {
+        if !self.undoable.isEmpty {
+            self.undoable.removeAll { [prefix = prefix()] in $0.key.text.hasPrefix(prefix) }
+        }
     }
 }
 

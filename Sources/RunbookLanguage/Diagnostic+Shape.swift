@@ -77,6 +77,17 @@ extension Diagnostic {
         )
     }
 
+    static func reservedCallName(_ name: String, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(108),
+            severity: .error,
+            message: "'\(name)' cannot name a call",
+            span: span,
+            help:
+                "its steps would be '\(name)/…' in the journal, like those of the runbook's own '\(name)'; choose another name"
+        )
+    }
+
     package static func badRange(_ text: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(109),

@@ -49,6 +49,9 @@ extension RunbookParser {
             reader.name = name.value
         }
         var verb = self.verb(&reader, among: Self.verbs)
+        if case .call? = verb?.value, let name, ["undo", "on_failure", "finally"].contains(name.value) {
+            self.sink.report(.reservedCallName(name.value, at: name.span))
+        }
         let keys = self.commonKeys(from: &reader)
         if keys.hasTimeout, let given = verb, case .approve(var approve) = given.value {
             // That it stands in the wrong place is said once.

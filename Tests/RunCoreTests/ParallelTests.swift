@@ -200,4 +200,14 @@ import Testing
         try run.start()
         #expect(run.acts.isEmpty && run.finish != nil)
     }
+
+    @Test(arguments: [
+        "notify: { channels: [oncall], message: m }",
+        "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }",
+    ])
+    func `nobody is told or asked by a branch that has lost at once`(verb: String) throws {
+        let branches = "{ a: [{ id: a, \(verb) }], b: [{ id: b, set: { n: '1' } }] }"
+        var run = try Transcript("runbook: r\nsteps: [{ id: both, parallel: { join: any, branches: \(branches) } }]\n")
+        #expect(try run.start().count == 1 && run.finish?.outcome == .succeeded)
+    }
 }

@@ -246,4 +246,25 @@ import Testing
         var run = try Self.losingWhileUndoing()
         #expect(try run.send(.cancelRequested(by: "ada", because: "", at: run.now)).first?.hasPrefix("stop") == true)
     }
+
+    @Test(arguments: [
+        "on_failure: undo\nsteps: [{ id: a, ACT, undo: { call: { runbook: tidy } } }, { id: fail, ACT }]",
+        "steps: [{ id: a, ACT }, { id: fail, ACT }]\nfinally: [{ id: end, call: { runbook: tidy } }]",
+        "steps: [{ id: a, ACT }, { id: fail, ACT }]\non_failure: [{ id: end, call: { runbook: tidy } }]",
+    ])
+    func `no caller undoes how a called runbook has tidied up`(inner: String) throws {
+        let act = "run: { local: true, command: [act], effect: changes }"
+        var run = try Transcript(
+            "runbook: outer\non_failure: undo\nsteps: [{ id: inner, call: { runbook: inner } }]\n",
+            calling: [
+                "inner.yaml": "runbook: inner\n\(inner.replacing("ACT", with: act))\n",
+                "tidy.yaml": "runbook: tidy\nsteps: [{ id: lift, \(act), undo: { \(act) } }]\n",
+            ]
+        )
+        try run.start()
+        try run.carryOut()
+        try run.carryOut(.exited(status: 1))
+        try run.carryOut()
+        #expect(run.finish?.outcome == .failed && run.acts.count == 3)
+    }
 }
