@@ -270,6 +270,13 @@ extension CommandMachine {
         fingerprint.mix(self.isStopping)
     }
 
+    /// For how many seconds each target has been tried that may be tried again; it decides where `retry` has a budget.
+    func mixAges(into fingerprint: inout StateFingerprint, at now: Instant) {
+        for lane in self.lanes where !lane.isOver {
+            fingerprint.mix(UInt64(now.elapsed(since: lane.firstAt ?? now).count / 1_000))
+        }
+    }
+
     var actsInDoubt: [EffectID] {
         self.lanes.compactMap(\.actInDoubt)
     }

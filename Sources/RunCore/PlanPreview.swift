@@ -242,7 +242,10 @@ package struct PlanPreview: Sendable {
             return (count + width - 1) / width
         }
         let best = isCertain ? body.best * rounds + pause * max(rounds - 1, 0) : .zero
-        return (best, round * (self.takesTurns(state) ? most : rounds))
+        // Every iteration that ends begins the pause anew for all places, which then do not keep in step.
+        let staggered = body.worst * (rounds + 1) + pause * most
+        let together = pause > .zero ? min(staggered, round * most) : round * rounds
+        return (best, self.takesTurns(state) ? round * most : together)
     }
 
     /// The most rounds for `count` things, or for fewer; no share of a thousand takes more than it does of less.

@@ -169,6 +169,9 @@ extension StepMachine {
                 areResultsRead: readLater.contains(.results),
                 mayBeUndone: view.undoes && self.planned.state.undo != nil
             )
+            if self.planned.state.retry?.within != nil {
+                command.mixAges(into: &fingerprint, at: context.now)
+            }
         case .asking(let gate):
             fingerprint.mix(6)
             for person in gate.grantedBy {

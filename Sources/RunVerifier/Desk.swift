@@ -108,6 +108,11 @@ struct Desk: Sendable {
         self.findings = []
         let ending: Act? = if case .ended(let index, _, _) = event { Self.act(self.asks[index]) } else { nil }
         self.rememberFate(after: event)
+        if case .ended(_, let report, _) = event, report.ending == .timedOut, let act = ending,
+            rules.role(of: rules.places.step(act.step))?.isTimed ?? false
+        {
+            self.now = self.now + act.timeout
+        }
         let news = self.news(of: event)
         self.readClocks = nil
         if case .started = event {

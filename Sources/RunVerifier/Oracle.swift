@@ -28,8 +28,7 @@ struct Oracle: Sendable {
         let named = Self.numbers(in: (conditions + lists).filter { $0.contains(".status") }).flatMap { [$0, $0 + 1] }
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
-        let readsLag = conditions.contains { $0.contains("lag_seconds") || $0.contains("lag_messages") }
-        self.lags = readsLag ? [0, (Self.numbers(in: conditions).max() ?? 0) + 1] : [0]
+        self.lags = Self.lags(comparedIn: conditions)
         self.readings = OracleReadings(conditions)
         self.texts = Self.texts(comparedIn: conditions + lists, prints)
     }
@@ -78,15 +77,25 @@ struct Oracle: Sendable {
         }
     }
 
+    /// The numbers that stand behind a field, and whether it is by their order that it is compared with them.
+    private static func comparisons(of field: String, in conditions: [String]) -> [(numbers: [Int64], isOrder: Bool)] {
+        conditions.flatMap { $0.split(separator: field, omittingEmptySubsequences: false).dropFirst() }.map { part in
+            let signs = part.prefix { " =!<>in[".contains($0) }
+            let numbers = self.numbers(in: [part.dropFirst(signs.count).prefix { $0.isNumber || ", ".contains($0) }])
+            return (numbers, signs.contains("<") || signs.contains(">"))
+        }
+    }
+
+    /// None, one between any two thresholds, and one above every number that there is.
+    private static func lags(comparedIn conditions: [String]) -> [Int64] {
+        let found = ["lag_seconds", "lag_messages"].flatMap { self.comparisons(of: $0, in: conditions) }
+        let between = Set(found.flatMap(\.numbers)).sorted().dropLast().map { $0 + 1 }
+        return found.isEmpty ? [0] : [0] + between + [(self.numbers(in: conditions).max() ?? 0) + 1]
+    }
+
     private static func statuses(named conditions: [String]) -> [Int64] {
         var all: [Int64] = [0, 1]
-        let parts = conditions.flatMap { condition in
-            condition.split(separator: "exit_status", omittingEmptySubsequences: false).dropFirst()
-        }
-        for part in parts {
-            let signs = part.prefix { " =!<>in[".contains($0) }
-            let named = self.numbers(in: [part.dropFirst(signs.count).prefix { $0.isNumber || ", ".contains($0) }])
-            let isOrder = signs.contains("<") || signs.contains(">")
+        for (named, isOrder) in self.comparisons(of: "exit_status", in: conditions) {
             for status in named + (isOrder ? named.map { $0 + 1 } : []) where status < 255 && !all.contains(status) {
                 all.append(status)
             }

@@ -248,7 +248,7 @@ struct PathMemory: Hashable, Sendable {
                 break
             }
         }
-        if act.effectClass.endangersData, !self.grants.contains(where: act.step.text.hasPrefix) {
+        if act.effectClass.endangersData, !self.grants.contains(where: act.step.undone.hasPrefix) {
             let what = self.grants.isEmpty ? "anything" : "this iteration"
             let text = "nobody had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))

@@ -53,6 +53,8 @@ final class PropertyRules: Sendable {
         var isWork = false
         var isNotice = false
         var isGate = false
+        /// Its `retry` has a budget, so that it counts how long its acts take.
+        var isTimed = false
         /// By which its success is remembered.
         var bit: UInt64 = 0
         /// The steps whose doubts its success puts right.
@@ -92,6 +94,7 @@ final class PropertyRules: Sendable {
             role.isWork = role.isWork || state.action.isWork
             role.isNotice = role.isNotice || state.action.verb == "notify"
             role.isGate = role.isGate || state.action.verb == "approve"
+            role.isTimed = role.isTimed || state.retry?.within != nil
             roles[state.step] = role
         }
         var remembered: [StepName] = []

@@ -46,9 +46,12 @@ struct Spelling {
     private mutating func add(_ name: String, _ expression: Expression) {
         if expression.cel.freeNames.allSatisfy({ $0 == "parameters" || $0 == "settings" || self.values[$0] != nil }) {
             let text = self.text(of: expression)
-            self.values[name, default: []].append(text)
+            self.values[name, default: []] += text.utf8.count <= Self.longest ? [text] : []
         }
     }
+
+    /// A counter would double its text each time that it is set; what is decided by one that is left out shows as untried.
+    private static let longest = 200
 
     func text(of expression: Expression) -> String {
         var (text, name) = ("", "")

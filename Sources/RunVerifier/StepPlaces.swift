@@ -112,6 +112,11 @@ extension StepKey {
         self.text.hasPrefix("undo/")
     }
 
+    /// The key of the step that it undoes, or its own.
+    var undone: Substring {
+        self.text.dropFirst(self.isUndo ? "undo/".count : 0)
+    }
+
     /// Whether it belongs to the list at the very end, which cleans up.
     var isFinal: Bool {
         self.text.hasPrefix("finally/")

@@ -220,4 +220,12 @@ import Testing
             "  - { id: end, when: 'size(all) > 9', finish: { outcome: not_needed } }\n  - { id: rest, pause: 1h }"
         #expect(try self.preview(steps).longest >= .minutes(60))
     }
+
+    @Test func `each iteration that ends may hold up all others by its pause`() throws {
+        let elements = (0..<20).map(String.init).joined(separator: ",")
+        let loop = "for_each: { as: i, in: '[\(elements)]', serial: 4, pause: 1m }"
+        let steps = "  - { id: each, \(loop), steps: [{ id: work, when: i % 5 != 3, pause: 70s }] }"
+        // So long a rehearsal of it takes.
+        #expect(try self.preview(steps).longest >= .seconds(700))
+    }
 }

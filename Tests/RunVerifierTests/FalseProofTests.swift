@@ -193,4 +193,29 @@ import Testing
         let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
         #expect(try Prover(faults: 2, crashes: 1, begin: ["ensemble": [.up]]).report(on: text).violated == [])
     }
+
+    @Test func `a lag between two thresholds is tried`() throws {
+        let report = try Self.report(
+            "id: look, probe: { targets: '[brokers[0]]', kafka: { ask: [lag] } }",
+            "id: ask, \(Self.gate), when: 'steps.look.results[0].lag_seconds > 300'",
+            "\(Self.promote), when: 'steps.look.results[0].lag_seconds > 30'"
+        )
+        #expect(report.violated.contains(Self.approved))
+    }
+
+    @Test(arguments: [(5, true), (60, false)])
+    func `one hang can use up the budget of retries`(minutes: Int, isBroken: Bool) throws {
+        let act = "run: { local: true, command: [act], effect: changes, repeat: safe }, timeout: 10m"
+        let report = try Self.report(
+            "id: act, \(act), retry: { attempts: 3, within: \(minutes)m }, if_in_doubt: audit",
+            "id: audit, notify: { channels: [audit], message: m }",
+            property: "every_path: { notifies: audit }"
+        )
+        #expect(report.violated.contains("every path notifies 'audit'") == isBroken)
+    }
+
+    @Test func `a counter is no reason to run out of memory`() throws {
+        let steps = (1...40).map { "  - { id: s\($0), set: { n: \($0 == 1 ? "'1'" : "n + 1") } }" }
+        #expect(try Prover().report(on: Prover.runbook(steps.joined(separator: "\n"))).violated == [])
+    }
 }
