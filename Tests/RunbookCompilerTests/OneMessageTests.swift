@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunbookCompiler
+import RunbookLanguage
 import RunbookSource
 import TestSupport
 import Testing
@@ -242,10 +243,15 @@ import Testing
         (101, "steps: [{ id: a, run: { local: true, command: [x], effect: reads, become: true } }]"),
         (108, "steps: [{ id: a-b, pause: 1s }, { id: c, when: steps.a-b.succeeded, pause: 1s }]"),
         (102, "params: { a: { type: bool } }\nsteps: [{ id: a, when: parameters.a, pause: 1s }]"),
+        (108, "steps: [{ id: finally, call: { runbook: other } }]"),
         (16, "steps:\n  - &x { id: a, pause: 1s }\n  - { <<: *x, id: b }"),
     ])
     func `what could not be read is not missed elsewhere`(code: UInt16, text: String) {
-        let errors = CheckedRunbook(path: "r.yaml", text: "runbook: r\n\(text)\n").diagnostics
+        let errors = CheckedRunbook(
+            path: "r.yaml",
+            text: "runbook: r\n\(text)\n",
+            loader: RunbookLoader { SourceFile(path: $0, text: "runbook: other\nsteps: [{ id: a, pause: 1s }]\n") }
+        ).diagnostics
         #expect(errors.filter { $0.severity == .error }.map(\.code.number) == [code])
     }
 

@@ -132,7 +132,7 @@ extension CELExpression {
         else {
             return true
         }
-        return count.name != "size" || needed.name != "quorum" || self.freeNames.count > 1
+        return count.name != "size" || needed.name != "quorum" || self.freeNames.count > 1 || self.text.holds("&&")
     }
 }
 
