@@ -25,6 +25,7 @@ struct CommandRequest: Sendable {
     /// For each stream.
     let outputLimit: Int
     let onOutput: (@Sendable (SSHOutputChunk) -> Void)?
+    let objection: (@Sendable () -> String?)?
     let continuation: CheckedContinuation<Result<SSHCommandResult, SSHError>, Never>
 }
 

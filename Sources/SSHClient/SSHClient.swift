@@ -81,6 +81,7 @@ package final class SSHClient: Sendable {
     ///   - outputLimit: How much of each stream is kept, in bytes; the rest is read and dropped.
     ///   - onOutput: Called with output as it arrives, in order, on the driver's thread: it must be quick and
     ///     must not block. It sees no more than is kept.
+    ///   - objection: Asked on the same thread when the connection is there, right before the command is sent; what it says keeps that from happening.
     /// - Returns: How the command ended, whether well or badly.
     /// - Throws: An ``SSHError`` if that is not known, which says whether the command may have started.
     package func run(
@@ -89,7 +90,8 @@ package final class SSHClient: Sendable {
         standardInput: [UInt8] = [],
         timeout: Duration,
         outputLimit: Int = 1 << 20,
-        onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil
+        onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil,
+        objection: (@Sendable () -> String?)? = nil
     ) async throws(SSHError) -> SSHCommandResult {
         try await self.run(
             Array(command.utf8),
@@ -97,11 +99,12 @@ package final class SSHClient: Sendable {
             standardInput: standardInput,
             timeout: timeout,
             outputLimit: outputLimit,
-            onOutput: onOutput
+            onOutput: onOutput,
+            objection: objection
         )
     }
 
-    /// Like ``run(_:on:standardInput:timeout:outputLimit:onOutput:)-(String,_,_,_,_,_)``, for a command that is
+    /// Like ``run(_:on:standardInput:timeout:outputLimit:onOutput:objection:)-(String,_,_,_,_,_,_)``, for a command that is
     /// not text.
     package func run(
         _ command: [UInt8],
@@ -109,7 +112,8 @@ package final class SSHClient: Sendable {
         standardInput: [UInt8] = [],
         timeout: Duration,
         outputLimit: Int = 1 << 20,
-        onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil
+        onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil,
+        objection: (@Sendable () -> String?)? = nil
     ) async throws(SSHError) -> SSHCommandResult {
         try host.validate()
         try Self.validate(command, for: host)
@@ -126,6 +130,7 @@ package final class SSHClient: Sendable {
                     deadline: now + timeout,
                     outputLimit: max(outputLimit, 0),
                     onOutput: onOutput,
+                    objection: objection,
                     continuation: continuation
                 )
                 switch self.mailbox.submit(request, limit: self.configuration.commandLimit) {

@@ -76,6 +76,12 @@ extension Session {
         }
         if !command.mayHaveStarted {
             guard self.connection?.isAlive == true else { return }
+            if let reason = command.request.objection?() {
+                command.fail(SSHError(.cancelled, reason))
+                channel.command = nil
+                channel.state = .closing
+                return
+            }
             // Before the call, because nobody can take the bytes back.
             command.mayHaveStarted = true
             self.driver.mailbox.count { $0.commandsSent += 1 }

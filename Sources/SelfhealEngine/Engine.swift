@@ -52,6 +52,8 @@ package final class Engine: Sendable {
     private let state = Mutex(State())
     /// The watch, where this engine has one.
     let watch: Mutex<AttachedWatch?> = Mutex(nil)
+    /// A freeze that began while this engine works, for whoever cannot wait for the store: a command may be held up by its connection until then.
+    let lateFreeze: Mutex<Freeze?> = Mutex(nil)
     /// The log, where this engine keeps one.
     let log: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
@@ -308,7 +310,8 @@ package final class Engine: Sendable {
             family: try await self.family(),
             localFolder: self.receiptFolder,
             supervisor: self.supervisor,
-            memory: memory
+            memory: memory,
+            objection: { act in act.effectClass.changesTheWorld ? self.lateFreeze.withLock { $0?.refusal } : nil }
         )
         let past = isFresh ? [] : try await self.store.events(of: run)
         let watch = self.configuration.watch
@@ -335,11 +338,7 @@ package final class Engine: Sendable {
             world: RunDriver.World(
                 log: CrashSeam.around(log),
                 commands: GuardedCommands(base: commands, safeguards: safeguards),
-                requests: GuardedRequests(
-                    base: CurlRequestRunner(transfer: self.transfer),
-                    safeguards: safeguards,
-                    standstill: standstill
-                ),
+                requests: GuardedRequests(base: CurlRequestRunner(transfer: self.transfer), safeguards: safeguards),
                 probes: self.probes,
                 messenger: self.messenger,
                 observer: observer,

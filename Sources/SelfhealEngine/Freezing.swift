@@ -139,7 +139,7 @@ extension Engine {
                 }
                 run.locks = summary.locks
                 run.isTakenUp = !isOver
-                run.isWaiting = summary.state == RunState.waitingForApproval.rawValue
+                run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
                 return run
             }
         for index in runs.indices where runs[index].isWaiting && !runs[index].locks.isEmpty {
@@ -162,6 +162,11 @@ extension Engine {
         }
         let changes = try? await self.store.binding(of: run).changes(in: self.store.events(of: run))
         return changes?.isEmpty != true
+    }
+
+    /// What a run that this engine drives waits for a person to settle.
+    package func openDoubts(of run: RunID) async -> [RunMachine.Doubt] {
+        await self.handle(of: run)?.snapshot()?.doubts ?? []
     }
 
     /// Tells a run that this engine drives that what it was started for is over; says whether it took it.
@@ -249,6 +254,9 @@ extension Engine {
             return .done(text)
         }
         let desk = FreezeDesk(store: self.store, desk: self.desk)
-        return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
+        return try await desk.answer(request, from: unixUser) { freeze, person in
+            self.lateFreeze.withLock { $0 = freeze }
+            watch?.changed(freeze, person)
+        }
     }
 }

@@ -23,9 +23,18 @@ struct Margins: Safeguard {
     var timeout = Milliseconds.seconds(3)
 
     func send(_ act: Act, by body: () async -> CommandReport) async -> CommandReport {
-        guard let node = act.changedTarget(in: self.inventory).flatMap({ self.inventory[$0] }) else {
+        await self.send(act, to: act.changedNodes(in: self.inventory)[...], by: body)
+    }
+
+    private func send(_ act: Act, to nodes: ArraySlice<Node>, by body: () async -> CommandReport) async -> CommandReport
+    {
+        guard let node = nodes.first else {
             return await body()
         }
+        return await self.send(act, to: node) { await self.send(act, to: nodes.dropFirst(), by: body) }
+    }
+
+    private func send(_ act: Act, to node: Node, by body: () async -> CommandReport) async -> CommandReport {
         guard act.effectClass.takesDown else {
             let report = await body()
             if !report.wasNeverSent {

@@ -46,20 +46,23 @@ struct GuardedCommands: CommandRunner {
 struct GuardedRequests: RequestRunner {
     let base: any RequestRunner
     let safeguards: [any Safeguard]
-    /// To find out what became of a request may be to send it again, which this can keep from happening.
-    var standstill: Standstill?
 
     func send(_ act: Act) async -> CommandReport {
         await self.safeguards[...].send(act) { await self.base.send(act) }
     }
 
+    /// To find out what became of a request is to send it again, and may be to send it for the first time.
     func inquire(_ act: Act) async -> CommandReport {
-        if act.repeating != .never, let reason = await self.standstill?.refusal(of: act) {
-            return CommandReport(
-                .inDoubt(reason: "it was being sent when the engine ended, and is not sent again: \(reason)")
-            )
+        guard act.repeating != .never else {
+            return await self.base.inquire(act)
         }
-        return await self.base.inquire(act)
+        let report = await self.safeguards[...].send(act) { await self.base.inquire(act) }
+        guard case .notSent(let reason) = report.ending else {
+            return report
+        }
+        return CommandReport(
+            .inDoubt(reason: "it was being sent when the engine ended, and is not sent again: \(reason)")
+        )
     }
 
     func stop(_ effect: EffectID) async -> Bool {
@@ -78,7 +81,18 @@ extension Act {
         guard case .request(let request) = self.command else {
             return self.target
         }
-        return inventory.nodes.first { $0.host == request.host }?.name ?? NodeName(request.host)
+        return self.changedNodes(in: inventory).first?.name ?? NodeName(request.host)
+    }
+
+    /// The same as nodes; of those that share the host of a request one of each kind, for nobody can tell which is meant.
+    func changedNodes(in inventory: Inventory) -> [Node] {
+        guard case .request(let request) = self.command else {
+            return self.changedTarget(in: inventory).flatMap { inventory[$0] }.map { [$0] } ?? []
+        }
+        var kinds: Set<[String]> = []
+        let host = request.host
+        let nodes = inventory.nodes.filter { $0.host.lowercased() == host && kinds.insert($0.roles).inserted }
+        return self.effectClass.changesTheWorld ? nodes : []
     }
 }
 

@@ -40,7 +40,7 @@ final class Standstill: Safeguard {
     }
 
     /// Why an act must not be sent now, if it must not; a freeze that cannot be read holds.
-    func refusal(of act: Act) async -> String? {
+    private func refusal(of act: Act) async -> String? {
         guard act.effectClass.changesTheWorld else {
             return nil
         }
@@ -48,9 +48,16 @@ final class Standstill: Safeguard {
         let blindness = await self.refusalWhileBlind(of: act.effectClass)
         do {
             let freeze = try await FreezeDesk.freeze(in: self.store)
-            return freeze.map { "\($0.text); 'selfheal unfreeze' lifts it" } ?? blindness
+            return freeze?.refusal ?? blindness
         } catch {
             return "whether there is a freeze cannot be read: \(error)"
         }
+    }
+}
+
+extension Freeze {
+    /// Why an act is not sent.
+    var refusal: String {
+        "\(self.text); 'selfheal unfreeze' lifts it"
     }
 }

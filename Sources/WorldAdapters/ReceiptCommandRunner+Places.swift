@@ -10,7 +10,7 @@ import SSHClient
 extension ReceiptCommandRunner {
     struct Place: Sendable {
         let name: String
-        let transport: any ShellTransport
+        var transport: any ShellTransport
         let store: ReceiptStore
         /// What starts commands without a shell; on this machine alone.
         var receipts: LocalReceipts?

@@ -15,7 +15,7 @@ extension ReceiptCommandRunner {
             guard !self.isStopAsked(act.effect) else {
                 return CommandReport(.notSent(reason: "it was stopped before it was sent"))
             }
-            return await Self.runPlain(act, at: place)
+            return await Self.runPlain(act, at: self.place(place, for: act))
         } catch {
             return CommandReport(.notSent(reason: error.message))
         }

@@ -45,13 +45,14 @@ package final class ReceiptCommandRunner: CommandRunner {
     let memory: any IncarnationMemory
     let patience: Patience
     let now: @Sendable () -> Instant
+    private let objection: @Sendable (Act) -> String?
     let state = Mutex(State())
 
     /// Sends nothing yet.
     ///
     /// `family` names the succession of terms on every host: engines of another store have terms that say nothing about ours. `localFolder`
     /// keeps the receipts of commands on the engine's own machine, which `supervisor` starts. `memory` knows which store of receipts each host had, and must outlive the
-    /// engine. `now` is the clock of the run's events.
+    /// engine. `now` is the clock of the run's events. `objection` is asked when a host has let us in, which can take seconds, and must not wait.
     package init(
         client: SSHClient,
         term: Term,
@@ -60,8 +61,10 @@ package final class ReceiptCommandRunner: CommandRunner {
         supervisor: LocalSupervisor = LocalSupervisor(),
         memory: any IncarnationMemory,
         now: @escaping @Sendable () -> Instant = { SystemWallClock().now },
-        patience: Patience = Patience()
+        patience: Patience = Patience(),
+        objection: @escaping @Sendable (Act) -> String? = { _ in nil }
     ) {
+        self.objection = objection
         self.now = now
         self.patience = patience
         self.family = family
@@ -124,7 +127,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             guard !self.isStopAsked(act.effect) else {
                 return CommandReport(.notSent(reason: "it was stopped before it was sent"))
             }
-            let answer = try await self.start(command, at: place, known) { stream, bytes in
+            let answer = try await self.start(command, at: self.place(place, for: act), known) { stream, bytes in
                 let text = String(decoding: bytes, as: UTF8.self)
                 onOutput(CommandOutput(effect: act.effect, isError: stream == .standardError, text: text))
             }
@@ -140,6 +143,13 @@ package final class ReceiptCommandRunner: CommandRunner {
         } catch {
             return CommandReport(.notSent(reason: "\(error)"))
         }
+    }
+
+    /// The place as an act is started there.
+    func place(_ place: Place, for act: Act) -> Place {
+        var place = place
+        place.transport = place.transport.heeding { [objection = self.objection] in objection(act) }
+        return place
     }
 
     /// On this machine by itself, elsewhere by the shell there.

@@ -13,6 +13,13 @@ protocol ShellTransport: Sendable {
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
     ) async -> ShellResult
+    /// The same, which sends nothing if there is an objection once the shell is reached.
+    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self
+}
+
+extension ShellTransport {
+    /// Where it is reached at once, whoever objects has done so before.
+    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self { self }
 }
 
 enum ShellResult: Hashable, Sendable {
@@ -34,6 +41,11 @@ enum ShellResult: Hashable, Sendable {
 struct SSHTransport: ShellTransport {
     let client: SSHClient
     let host: SSHHost
+    var objection: (@Sendable () -> String?)?
+
+    func heeding(_ objection: @escaping @Sendable () -> String?) -> Self {
+        Self(client: self.client, host: self.host, objection: objection)
+    }
 
     func run(
         _ script: RemoteScript,
@@ -46,12 +58,14 @@ struct SSHTransport: ShellTransport {
                 on: self.host,
                 standardInput: script.standardInput,
                 timeout: timeout,
-                outputLimit: Self.outputLimit
-            ) { chunk in
-                if chunk.stream == .standardOutput {
-                    onBytes(chunk.bytes)
-                }
-            }
+                outputLimit: Self.outputLimit,
+                onOutput: { chunk in
+                    if chunk.stream == .standardOutput {
+                        onBytes(chunk.bytes)
+                    }
+                },
+                objection: self.objection
+            )
             return .exited(status: result.exitStatus, standardError: result.standardError)
         } catch {
             return error.commandMayHaveStarted ? .broken(reason: error.message) : .notSent(reason: error.message)

@@ -40,6 +40,15 @@ import Testing
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
+    @Test func `an objection at the last moment sends nothing, and leaves the connection as it is`() async throws {
+        let error = await #expect(throws: SSHError.self) {
+            try await self.client.run("true", on: self.host, timeout: .seconds(30), objection: { "frozen" })
+        }
+        #expect(error?.message == "frozen" && error?.commandMayHaveStarted == false)
+        #expect(self.client.counters.commandsSent == 0)
+        #expect(try await self.client.run("true", on: self.host, timeout: .seconds(30)).succeeded)
+    }
+
     @Test func `a megabyte on each stream arrives whole`() async throws {
         let megabyte = 1 << 20
         let result = try await self.client.run(

@@ -60,6 +60,12 @@ import Testing
         func stop(_ effect: EffectID) async {}
     }
 
+    private struct Server: RequestRunner {
+        func send(_ act: Act) async -> CommandReport { CommandReport(.exited(status: 200)) }
+        func inquire(_ act: Act) async -> CommandReport { await self.send(act) }
+        func stop(_ effect: EffectID) async -> Bool { false }
+    }
+
     private static func members(_ count: Int, role: String = "zookeeper") -> Inventory {
         let nodes = (1...count).map { Node(name: NodeName("zk\($0)"), host: "zk\($0)", roles: [role]) }
         return Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
@@ -309,13 +315,18 @@ import Testing
     }
 
     @Test func `a request to a member's host is held to the same margin`() async throws {
-        let inventory = Self.members(3)
+        var inventory = Self.members(3)
+        inventory.nodes.insert(Node(name: "beside", host: "zk1", roles: ["app"]), at: 0)
+        inventory.nodes[1].host = "ZK1"
         var act = try Self.act("stops", on: inventory)
         act.target = nil
         act.command = .request(.init(method: "POST", url: "http://zk1:80/stop", headers: [], body: nil, expected: []))
         let eyes = Eyes(serving: ["zk1": true, "zk2": true])
         let margins = Margins(probes: eyes, inventory: inventory, absences: Absences()) { _ in nil }
         #expect(await margins.send(act) { CommandReport(Self.done) }.wasNeverSent)
+        // To ask after it is to send it.
+        let ending = await GuardedRequests(base: Server(), safeguards: [margins]).inquire(act).ending
+        #expect({ if case .inDoubt = ending { true } else { false } }())
     }
 }
 
