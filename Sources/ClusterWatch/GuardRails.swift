@@ -286,17 +286,10 @@ struct GuardRails {
         )
     }
 
-    private func down(of runbook: WatchedRunbook) -> Int {
-        runbook.scope.count { self.health.health(of: $0) == .down }
-    }
-
-    /// Whether more of its nodes are down than the panic threshold allows.
-    func isPanic(_ runbook: WatchedRunbook) -> Bool {
-        self.down(of: runbook) * 100 > runbook.scope.count * self.settings.panicThreshold
-    }
-
     private func verdict(on runbook: WatchedRunbook, after lately: [KnownRun]) -> Verdict {
-        let (scope, down, isPanic) = (runbook.scope, self.down(of: runbook), self.isPanic(runbook))
+        let scope = runbook.scope
+        let down = scope.count { self.health.health(of: $0) == .down }
+        let isPanic = down * 100 > scope.count * self.settings.panicThreshold
         let share =
             "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
         if isPanic, !runbook.plan.isForMassFailure {

@@ -22,6 +22,8 @@ package enum WatchEvent: Hashable, Sendable {
     case startFailed(runbook: String, subject: String?, reason: String, at: Instant)
     /// The run asks people, or has its answer.
     case runWaits(RunID, Bool, at: Instant)
+    /// The run waits for a person to settle something, in words for people.
+    case runDoubts(RunID, String, at: Instant)
     /// Without an outcome it stopped where it was, and a person has to look; of one that was cancelled or not needed it is said whether it had acted.
     case runEnded(RunID, RunOutcome?, hasActed: Bool = false, at: Instant)
     /// A person wants a run of a runbook; *anyway* means beside another that has not ended.
@@ -35,6 +37,7 @@ package enum WatchEvent: Hashable, Sendable {
         switch self {
         case .began(let at), .clockReached(let at), .looked(_, _, let at), .alerted(_, let at),
             .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at), .runWaits(_, _, let at),
+            .runDoubts(_, _, let at),
             .runEnded(_, _, _, let at), .clockWasSet(_, let at), .asked(_, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
@@ -213,6 +216,8 @@ package struct KnownRun: Hashable, Sendable {
     package var person: PersonName?
     /// Whether it began in an earlier life, and is gone on with.
     package var isTakenUp = false
+    /// Whether people know that it waits in doubt.
+    var isDoubtTold = false
     /// Whether it was told that what it was started for is over.
     var wasTold = false
     /// People are agreeing that it begins: until then it has a place, although it still waits.

@@ -112,6 +112,14 @@ extension WatchMachine {
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
+    /// Once for as long as it waits: of a batch many may be in doubt together.
+    mutating func tellOfDoubt(_ run: RunID, _ message: String) {
+        if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtTold {
+            self.update(run) { $0.isDoubtTold = true }
+            self.tell(.critical, known.runbook, message)
+        }
+    }
+
     mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?, hasActed: Bool) {
         let now = self.now
         self.update(run) { triggered in

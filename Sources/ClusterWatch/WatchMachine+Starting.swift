@@ -80,7 +80,8 @@ extension WatchMachine {
                 self.tellThatItIsRefused(runbook, reason, obstacle)
                 return false
             }
-            plan = (self.guardRails.isPanic(runbook) ? plan.oneAtATime : plan).asking(
+            // How many are down when people agree, nobody knows yet.
+            plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.askFrom,
                 for: self.settings.askFor,
                 telling: self.settings.channels,

@@ -280,8 +280,10 @@ package struct WatchMachine: Hashable, Sendable {
                 known.isWaiting = isWaiting
                 known.placeKeptUntil = nil
                 known.isAsked = known.isAsked && isWaiting
+                known.isDoubtTold = known.isDoubtTold && isWaiting
             }
             self.offerPlace()
+        case .runDoubts(let run, let message, _): self.tellOfDoubt(run, message)
         case .runEnded(let run, let outcome, let hasActed, _): self.runEnded(run, outcome, hasActed: hasActed)
         case .asked(let run, let runbook, let person, let isAnyway, let locks, _):
             self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks)

@@ -145,8 +145,8 @@ package struct WatchedRunbook: Hashable, Sendable {
         for (index, watch) in self.watches.enumerated() {
             let count = self.comings[index]
             let known = ConditionMemory(
-                since: watch.holdsSince,
-                parameters: watch.parameters.isEmpty ? nil : watch.parameters,
+                since: watch.legacy?.since,
+                parameters: watch.legacy.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
                 comings: count.moments,
                 enough: count.enough,
                 calledOff: self.calledOff[index]

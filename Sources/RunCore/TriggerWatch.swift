@@ -85,6 +85,12 @@ package struct TriggerWatch: Hashable, Sendable {
     /// What it gives to a run, while it holds.
     package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
 
+    /// What the next watch is to go on with: also what this one has inherited, and had no time to see for itself.
+    package var legacy: (since: Instant, parameters: [String: Fact])? {
+        let span = self.span ?? self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
+        return span.map { ($0.since, $0.parameters) }
+    }
+
     /// Goes on with what an earlier watch saw, if the condition is found to hold by then: a short restart is no moment in which it did not.
     package mutating func inherit(since: Instant, parameters: [String: Fact], until: Instant) {
         self.inheritance = Inheritance(span: Span(since: since, parameters: parameters), until: until)

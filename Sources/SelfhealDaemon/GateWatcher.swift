@@ -7,10 +7,16 @@ import RunPorts
 import RunVocabulary
 import Synchronization
 
-/// Hears when a run begins and ends to wait for people, and why it did not begin; counts what it does.
+/// Hears when a run begins and ends to wait for people, at a gate or in doubt, and why it did not begin; counts what it does.
 final class GateWatcher: RunObserver {
+    private struct Lane: Hashable {
+        let step: StepKey
+        let target: NodeName?
+    }
+
     private struct State {
         var openGates = 0
+        var doubts: Set<Lane> = []
         /// Acts that change the world, until they have ended.
         var acts: [EffectID: Act] = [:]
         var refusal: String?
@@ -19,9 +25,17 @@ final class GateWatcher: RunObserver {
     private let base: any RunObserver
     private let metrics: WatchMetrics
     private let changed: @Sendable (Bool) -> Void
+    /// Hears that something is in doubt, which the run may still have a route for.
+    private let doubted: @Sendable () -> Void
     private let state = Mutex(State())
 
-    init(base: any RunObserver, metrics: WatchMetrics, changed: @escaping @Sendable (Bool) -> Void) {
+    init(
+        base: any RunObserver,
+        metrics: WatchMetrics,
+        changed: @escaping @Sendable (Bool) -> Void,
+        doubted: @escaping @Sendable () -> Void
+    ) {
+        self.doubted = doubted
         self.base = base
         self.metrics = metrics
         self.changed = changed
@@ -47,8 +61,17 @@ final class GateWatcher: RunObserver {
 
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
         switch effect {
-        case .openGate: self.count(1)
-        case .closeGate: self.count(-1)
+        case .openGate: self.change { $0.openGates += 1 }
+        case .closeGate: self.change { $0.openGates = max(0, $0.openGates - 1) }
+        case .note(.inDoubt(let step, let target, _)):
+            if self.change({ $0.doubts.insert(Lane(step: step, target: target)).inserted }) {
+                self.doubted()
+            }
+        case .note(.targetEnded(let step, let target, _, _)), .note(.retrying(let step, let target, _, _, _)):
+            let lane = Lane(step: step, target: target)
+            if self.state.withLock({ $0.doubts.contains(lane) }) {
+                self.change { _ = $0.doubts.remove(lane) }
+            }
         case .act(let act) where act.effectClass.changesTheWorld:
             self.state.withLock { $0.acts[act.effect] = act }
             self.metrics.attempted(act.effectClass, on: act.target)
@@ -61,11 +84,9 @@ final class GateWatcher: RunObserver {
         self.base.printed(output, in: run)
     }
 
-    private func count(_ change: Int) {
-        let isWaiting = self.state.withLock { state in
-            state.openGates = max(0, state.openGates + change)
-            return state.openGates > 0
-        }
+    private func change<Result: Sendable>(_ body: (inout State) -> Result) -> Result {
+        let (result, isWaiting) = self.state.withLock { (body(&$0), $0.openGates > 0 || !$0.doubts.isEmpty) }
         self.changed(isWaiting)
+        return result
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ClusterWatch
+import RunCore
 import RunPlan
 import RunPorts
 import RunVocabulary
@@ -93,7 +94,24 @@ extension WatchDaemon {
     }
 
     private func observer(of run: RunID) -> GateWatcher {
-        GateWatcher(base: self.surroundings.observer(run), metrics: self.metrics, changed: self.waits(of: run))
+        GateWatcher(
+            base: self.surroundings.observer(run),
+            metrics: self.metrics,
+            changed: self.waits(of: run),
+            doubted: { self.inbox.yield(.doubted(run)) }
+        )
+    }
+
+    /// No step of the run can tell anybody, and it waits until somebody comes.
+    func tellOfDoubts(of run: RunID) async {
+        guard let doubt = await self.engine.openDoubts(of: run).first else {
+            return
+        }
+        let place = doubt.target.map { " on \($0)" } ?? ""
+        let message =
+            "Run \(run) waits for a person: '\(doubt.step)'\(place) is in doubt (\(doubt.reason)). Look there, and say by "
+            + "'selfheal settle \(run) \(doubt.step)' whether it happened."
+        self.inbox.yield(.event(.runDoubts(run, message, at: self.now)))
     }
 
     /// Hears when a run begins to wait, for people or a lock, and when that is over.

@@ -95,6 +95,8 @@ package struct WatchDaemon: Sendable {
         case why(String?, CheckedContinuation<String?, Never>)
         /// People agree that a run begins; the answer is what stands in its way.
         case admit(RunID, CheckedContinuation<String?, Never>)
+        /// Something of the run is in doubt.
+        case doubted(RunID)
         /// A person wants this run.
         case hand(HandedRun)
         case reload(SelfhealConfiguration, [Runbook])
@@ -211,6 +213,7 @@ package struct WatchDaemon: Sendable {
                         self.follow(effect, eyes, &work)
                     }
                     alarm.set(machine.wakeAt)
+                case .doubted(let run): work.addTask { await self.tellOfDoubts(of: run) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
                 }

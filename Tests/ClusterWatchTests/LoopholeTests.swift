@@ -174,12 +174,16 @@ import Testing
         var inventory = Watching.inventory(nodes: 3)
         inventory.nodes[2].labels = ["edited": "yes"]
         watching.reconfigure([plan], inventory: inventory)
+        // Before it has seen anything again.
+        watching.reconfigure([plan])
         watching.wait(.minutes(30))
         #expect(watching.launches.count == 1)
     }
 
-    @Test(arguments: [(["n1"] as [NodeName], TargetCount.number(3)), (["n1", "n2"], .number(1))])
-    func `above the panic threshold nodes are taken down one at a time`(down: [NodeName], size: TargetCount) throws {
+    @Test(arguments: [["n1"], ["n1", "n2"]] as [[NodeName]])
+    func `what is for a mass failure takes nodes down one at a time, however many are down when it asks`(
+        down: [NodeName]
+    ) throws {
         let plan = try PlanFixture.plan(
             """
             runbook: heal
@@ -193,7 +197,11 @@ import Testing
         var watching = Watching([plan], down: down)
         watching.wait(.minutes(1))
         let states = try #require(watching.launches.first).plan.states
-        #expect(states.compactMap { if case .run(let run) = $0.state.action { run.batch.size } else { nil } } == [size])
+        let sizes = states.compactMap { state -> TargetCount? in
+            guard case .run(let run) = state.state.action else { return nil }
+            return run.batch.size
+        }
+        #expect(sizes == [.number(1)])
     }
 
     @Test func `a storm about one runbook does not silence another`() throws {
@@ -206,5 +214,15 @@ import Testing
         watching.answer(["serving": .bool(false)], from: "n1")
         watching.wait(.minutes(2))
         #expect(watching.told.contains { $0.hasPrefix("'other' does not start") })
+    }
+
+    @Test func `a run in doubt is told once, and holds up no other`() throws {
+        var watching = Watching([try Self.plan()], settings: Watching.settings { $0.concurrentRuns = 1 })
+        watching.send(.alerted([Self.alert(1), Self.alert(2)], at: watching.now))
+        watching.send(.runWaits(watching.run(1), true, at: watching.now))
+        for _ in 0..<2 {
+            watching.send(.runDoubts(watching.run(1), "in doubt", at: watching.now))
+        }
+        #expect(watching.launches.count == 2 && watching.told.count { $0 == "in doubt" } == 1)
     }
 }
