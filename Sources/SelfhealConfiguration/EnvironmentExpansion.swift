@@ -23,7 +23,11 @@ struct EnvironmentExpansion {
     private(set) var broken: Set<SourceSpan> = []
     /// The variables that the environment does not have, and the files that cannot be read, by the scalar that names them.
     private(set) var missing: [SourceSpan: [String]] = [:]
+    /// What files have said, with the reference that asked for it, by the scalar that names them.
+    private var secrets: [SourceSpan: [(text: String, reference: String)]] = [:]
 
+    /// A shorter text would be found in words that have nothing to do with it.
+    private static let leastSecretBytes = 4
     /// A secret is a line, and not a disk image.
     private static let secretLimit = 64 << 10
 
@@ -39,6 +43,17 @@ struct EnvironmentExpansion {
     /// Expands all that is acted upon.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
         self.expand(root, skipping: UnactedKeys.root) { UnactedKeys.inside($0) }
+    }
+
+    /// With the reference in place of what a file said: a secret that stands under the wrong key is one still.
+    func covering(_ diagnostic: Diagnostic) -> Diagnostic {
+        var covered = diagnostic
+        for (text, reference) in self.secrets[diagnostic.span] ?? [] where text.utf8.count >= Self.leastSecretBytes {
+            covered.message.replace(text, with: reference)
+            covered.help?.replace(text, with: reference)
+            covered.slip = nil
+        }
+        return covered
     }
 
     private mutating func expand(
@@ -163,6 +178,7 @@ struct EnvironmentExpansion {
             if line.isEmpty {
                 problem = "its first line is empty"
             } else if let text = String(validating: line, as: UTF8.self) {
+                self.secrets[scalar, default: []].append((text, "${file:\(name)}"))
                 return text
             } else {
                 problem = "it is not UTF-8"

@@ -30,30 +30,32 @@ enum SecretWords {
 
     /// The file as messages may show it: the same, with a mark in place of every character of a secret.
     static func covering(_ document: YAMLDocument) -> SourceFile {
-        var ranges: [Range<Int>] = []
-        if let root = document.root {
+        self.covering(document.file, with: document.root.map { [$0] } ?? [], isBroken: document.diagnostics.hasErrors)
+    }
+
+    /// The same for a file of which `roots` were made.
+    static func covering(_ file: SourceFile, with roots: [YAMLNode], isBroken: Bool) -> SourceFile {
+        var ranges = isBroken ? self.restsOfLines(in: file.utf8) : []
+        for root in roots {
             var spans: [SourceSpan] = []
             self.collect(root, at: [], into: &spans)
-            ranges = spans.filter { $0.isInFile(of: root.span) }.map { $0.start.offset..<$0.end.offset }
-        }
-        if document.diagnostics.hasErrors {
-            ranges += self.restsOfLines(in: document.file.utf8)
+            ranges += spans.filter { $0.isInFile(of: root.span) }.map { $0.start.offset..<$0.end.offset }
         }
         guard !ranges.isEmpty else {
-            return document.file
+            return file
         }
-        var bytes = document.file.utf8
+        var bytes = file.utf8
         for range in ranges {
             for offset in range.clamped(to: bytes.indices) where bytes[offset] > 0x20 {
                 bytes[offset] = UInt8(ascii: "*")
             }
         }
-        return SourceFile(path: document.file.path, text: String(decoding: bytes, as: UTF8.self))
+        return SourceFile(path: file.path, text: String(decoding: bytes, as: UTF8.self))
     }
 
     /// What YAML has to say of the file, without repeating a password that it took for an alias.
-    static func diagnostics(of document: YAMLDocument) -> [Diagnostic] {
-        let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: document.file.utf8) : []
+    static func diagnostics(of document: YAMLDocument, in file: SourceFile? = nil) -> [Diagnostic] {
+        let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: (file ?? document.file).utf8) : []
         return document.diagnostics.map { diagnostic in
             guard diagnostic.code.number == 18, secrets.contains(where: { $0.contains(diagnostic.span.start.offset) })
             else {
@@ -71,7 +73,8 @@ enum SecretWords {
     /// Of a text that is no good YAML the tree lacks parts: whatever stands behind a key of a secret may be one.
     private static func restsOfLines(in bytes: [UInt8]) -> [Range<Int>] {
         bytes.split(separator: UInt8(ascii: "\n")).compactMap { line in
-            let key = line.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false).dropLast().first {
+            let key = line.split(omittingEmptySubsequences: false, whereSeparator: ":=".utf8.contains).dropLast().first
+            {
                 part in
                 let word = String(decoding: part, as: UTF8.self).split { " ,{".contains($0) }.last ?? ""
                 return self.hides("", at: [String(word)])

@@ -83,7 +83,7 @@ package struct SelfhealConfiguration: Hashable, Sendable {
         var configuration = reader.configuration(tree)
         configuration?.variables = expansion.variables
         // What a variable should have said is reported once, as missing, and not once more as text of the wrong kind.
-        var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }
+        var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.covering)
         if layers.diagnostics.hasErrors {
             // What is missing may be in the file that could not be read.
             consequences.removeAll { $0.code == Diagnostic.Code(103) && $0.span == tree.span }

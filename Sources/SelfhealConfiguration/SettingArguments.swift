@@ -13,7 +13,7 @@ struct SettingArguments {
     /// Nothing in a configuration is deeper.
     private static let depthLimit = 16
 
-    /// The arguments as a file of one line each, so that a mistake has a place; nothing without arguments.
+    /// The arguments as a file of one line each, so that a mistake has a place, with secrets covered; nothing without arguments.
     let file: SourceFile?
     private(set) var layers: [YAMLNode] = []
 
@@ -26,15 +26,12 @@ struct SettingArguments {
             String(argument.map { $0.isNewline ? " " : $0 })
         }
         let file = SourceFile(path: "--set", text: lines.joined(separator: "\n"))
-        self.file = file
         if arguments.count > Self.limit {
             sink.report(.tooManySettings(limit: Self.limit, at: .wholeFile(file.path)))
         }
-        for number in lines.indices {
-            if let layer = Self.layer(file.utf8Range(ofLine: number + 1), of: file, sink) {
-                self.layers.append(layer)
-            }
-        }
+        let before = sink.diagnostics.count
+        self.layers = lines.indices.compactMap { Self.layer(file.utf8Range(ofLine: $0 + 1), of: file, sink) }
+        self.file = SecretWords.covering(file, with: self.layers, isBroken: sink.diagnostics.count > before)
     }
 
     private static func layer(_ line: Range<Int>, of file: SourceFile, _ sink: DiagnosticSink) -> YAMLNode? {
@@ -53,7 +50,7 @@ struct SettingArguments {
         )
         if file.utf8[start..<line.upperBound].contains(where: { $0 != UInt8(ascii: " ") }) {
             let document = YAMLDocument.parse(path: file.path, bytes: text)
-            for diagnostic in document.diagnostics {
+            for diagnostic in SecretWords.diagnostics(of: document, in: file) {
                 sink.report(diagnostic)
             }
             guard let root = document.root else {

@@ -163,4 +163,18 @@ import Testing
         #expect(result.diagnostics.hasErrors)
         #expect(!DiagnosticRenderer(files: result.files).render(result.diagnostics).contains("hunter2"))
     }
+
+    @Test(arguments: [
+        "ssh.passphrase=hunter2", "ssh.passphrase=*hunter2", "ssh.passphrase=\"hunter2", "ssh={ passphrase: hunter2 }",
+        "monitoring.interval=${file:key}", "monitoring.down_after=${file:key}", "ssh.port=x${file:key}",
+    ])
+    func `nor does one on the command line, or in what a file says`(setting: String) {
+        let result = Loaded(
+            "store: { path: s }\n",
+            files: ["/etc/selfheal/key": "hunter2\n", "./key": "hunter2\n", "key": "hunter2\n"],
+            settings: [setting]
+        ).result
+        let text = DiagnosticRenderer(files: result.files).render(result.diagnostics)
+        #expect(text.contains("--set:1:") && !text.contains("cannot be read") && !text.contains("hunter2"), "\(text)")
+    }
 }
