@@ -75,7 +75,11 @@ extension CELChecker {
             )
         }
         if let other = otherStyle.first {
-            let help = other.isMethod ? "write \(other.parameters[0]).\(other.name)(…)" : "write \(other.name)(…)"
+            var help = "write \(other.name)(…)"
+            if other.isMethod {
+                let receiver = if case .list = other.parameters[0] { "[…]" } else { "\(other.parameters[0])" }
+                help = "write \(receiver).\(other.name)(\(other.parameters.count > 1 ? "…" : ""))"
+            }
             let style = other.isMethod ? "a method" : "a function"
             return self.report(.unknownFunction, "'\(call.name)' is \(style)", at: call.nameRange, help: help)
         }

@@ -203,6 +203,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "'startsWith' is a method",
             help: "write string.startsWith(…)"
         ),
+        Mistake("max(1, 2)", at: "max", "'max' is a method", help: "write […].max()"),
         Mistake("ensemble.quorum()", at: "quorum", "'quorum' is a function", help: "write quorum(…)"),
         Mistake(
             "filter(ensemble)",
