@@ -277,6 +277,10 @@ struct RunbookMachine: Hashable, Sendable {
         }
         context.forgetUndoable(under: "\(self.prefix)on_failure/")
         switch ending {
+        case .finished(_, let reason) where self.verdict == .escalated:
+            // The undoing has stopped, and no `finish` makes that good.
+            let isTold = reason.firstRange(of: context.reason) != nil
+            context.reason = isTold ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
         case .finished(let outcome, let reason):
             self.verdict = outcome
             if !reason.isEmpty {

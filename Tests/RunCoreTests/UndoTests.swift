@@ -28,8 +28,8 @@ import Testing
 
         """
 
-    private static func failing() throws -> Transcript {
-        var run = try Transcript(runbook(Self.stopAndFail) + Self.ending)
+    private static func failing(endingWith end: String = "") throws -> Transcript {
+        var run = try Transcript(runbook(Self.stopAndFail) + Self.ending + end)
         try run.start()
         for _ in 1...5 {
             try run.carryOut()
@@ -105,6 +105,16 @@ import Testing
             "the undoing stopped: undo/each[1]/mark: zk2: exit status 7; not undone: each[1]/mark, each[0]/mark, stop"
         #expect(lines == ["tell oncall: the engine's machine: exit status 1; \(reason)"])
         #expect(try run.told().first?.hasPrefix("finish escalated: ") == true)
+    }
+
+    @Test(arguments: ["succeeded", "not_needed", "failed"], ["rolled back", "${{ run.reason }}"])
+    func `no finish hides that the undoing stopped`(outcome: String, message: String) throws {
+        let end = "    - { id: end, finish: { outcome: \(outcome), message: '\(message)' } }\n"
+        var run = try Self.failing(endingWith: end)
+        try run.carryOut(.exited(status: 1))
+        try run.carryOut(.exited(status: 7))
+        let last = try #require(try run.told().first)
+        #expect(last.hasPrefix("finish escalated: ") && last.ranges(of: "not undone").count == 1, "\(last)")
     }
 
     // Goal: nothing is undone of which nobody knows whether it was done.
