@@ -90,8 +90,8 @@ package struct SecretBook: Sendable {
             return report
         }
         var report = report
-        report.standardOutput = self.mask.maskCut(report.standardOutput)
-        report.standardError = self.mask.maskCut(report.standardError)
+        report.standardOutput = self.mask.maskCut(report.standardOutput, isCut: report.isOutputCut)
+        report.standardError = self.mask.maskCut(report.standardError, isCut: report.isOutputCut)
         switch report.ending {
         case .notSent(let reason): report.ending = .notSent(reason: self.mask.mask(reason))
         case .inDoubt(let reason, let mayStillRun):

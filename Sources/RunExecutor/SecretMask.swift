@@ -45,9 +45,15 @@ struct SecretMask: Sendable {
     }
 
     /// The text without the secrets in it; beside a place where something was left out, half a secret is taken out, too.
-    func maskCut(_ text: String) -> String {
-        guard !self.isEmpty, let gap = Self.gap(in: Array(text.utf8)) else {
-            return self.mask(text)
+    ///
+    /// Of a text that is cut and has no mark of that, the end was left out.
+    func maskCut(_ text: String, isCut: Bool = false) -> String {
+        guard !self.isEmpty else {
+            return text
+        }
+        guard let gap = Self.gap(in: Array(text.utf8)) else {
+            let (masked, rest) = self.mask(Array(text.utf8))
+            return String(decoding: masked + (isCut ? Self.withoutBeginning(rest) : rest), as: UTF8.self)
         }
         let bytes = Array(text.utf8)
         let head = self.mask(Array(bytes[..<gap.lowerBound]))
@@ -123,13 +129,10 @@ struct SecretMask: Sendable {
         let lower = Array("0123456789abcdef".utf8)
         let upper = Array("0123456789ABCDEF".utf8)
         var encodings = [self.hexadecimal(bytes, lower), self.hexadecimal(bytes, upper)]
-        for digits in [lower, upper] {
-            encodings.append(
-                bytes.flatMap { byte -> [UInt8] in
-                    self.isUnreserved(byte)
-                        ? [byte] : [UInt8(ascii: "%"), digits[Int(byte >> 4)], digits[Int(byte & 15)]]
-                }
-            )
+        for kept in self.keptSigns {
+            for digits in [lower, upper] {
+                encodings += ["%20", "+"].map { self.percentEncoded(bytes, keeping: kept, blank: $0, digits) }
+            }
         }
         // Whatever comes before or after it, whole groups of three bytes look the same; the first may be cut off.
         for skipped in 0..<3 {
@@ -148,13 +151,25 @@ struct SecretMask: Sendable {
         bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
     }
 
-    private static func isUnreserved(_ byte: UInt8) -> Bool {
-        switch byte {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-            UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"),
-            UInt8(ascii: "~"):
-            true
-        default: false
+    /// What libraries leave as it is besides letters and digits: by RFC 3986, in forms, in Python's `quote`, in Go's paths, and in JavaScript.
+    private static let keptSigns = [
+        "", "-._~", "-._", "-._*", "-._~/", "-._~$&+:=@", "-._~!*'()", "-._~!*'();/?:@&=+$,#",
+    ]
+
+    private static func percentEncoded(
+        _ bytes: [UInt8],
+        keeping kept: String,
+        blank: String,
+        _ digits: [UInt8]
+    ) -> [UInt8] {
+        bytes.flatMap { byte -> [UInt8] in
+            switch byte {
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+                UInt8(ascii: "0")...UInt8(ascii: "9"):
+                [byte]
+            case UInt8(ascii: " "): Array(blank.utf8)
+            default: kept.utf8.contains(byte) ? [byte] : [UInt8(ascii: "%")] + self.hexadecimal([byte], digits)
+            }
         }
     }
 

@@ -20,6 +20,8 @@ import Testing
         return [
             Self.secret, bytes.map { String(format: "%02x", $0) }.joined(),
             bytes.map { String(format: "%02X", $0) }.joined(), percent,
+            // As Python's `quote` and `quote_plus` and JavaScript's `encodeURI` write it.
+            "s3cr3t/with%2Bsigns%20%26%20more%3F", "s3cr3t%2Fwith%2Bsigns+%26+more%3F", "s3cr3t/with+signs%20&%20more?",
         ]
     }
 
@@ -102,5 +104,15 @@ import Testing
         #expect(self.mask.mask("s3cr") == "s3cr")
         // Too short to be looked for.
         #expect(self.mask.mask("abc") == "abc")
+    }
+
+    @Test func `half a secret at the end of an answer that was cut is taken out`() {
+        let book = SecretBook(["token": Secret(Self.secret)])
+        let report = CommandReport(
+            .exited(status: 200),
+            standardOutput: "a \(Self.secret.prefix(9))",
+            isOutputCut: true
+        )
+        #expect(book.mask(report).standardOutput == "a <secret>")
     }
 }
