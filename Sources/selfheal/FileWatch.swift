@@ -23,8 +23,12 @@ struct FileWatch {
         guard self.descriptor >= 0 else {
             throw Self.failure("cannot watch files")
         }
+        try self.add(files)
+    }
+
+    mutating func add(_ files: [String]) throws {
         let events = UInt32(IN_CLOSE_WRITE | IN_MOVED_TO | IN_CREATE | IN_DELETE)
-        for file in files {
+        for file in Set(files).subtracting(self.files.values.joined()) {
             let folder = TextFile.folder(of: file)
             let watch = inotify_add_watch(self.descriptor, folder, events)
             guard watch >= 0 else {
@@ -34,8 +38,9 @@ struct FileWatch {
         }
     }
 
-    /// Calls `body` with the files that have changed, until the process ends.
-    func forEachChange(_ body: ([String]) -> Void) throws -> Never {
+    /// Waits until files have changed, and returns them.
+    @discardableResult
+    func nextChange() throws -> Set<String> {
         while true {
             var changed = try self.read()
             var input = pollfd(fd: self.descriptor, events: Int16(POLLIN), revents: 0)
@@ -43,7 +48,7 @@ struct FileWatch {
                 changed.formUnion(try self.read())
             }
             if !changed.isEmpty {
-                body(changed.sorted())
+                return changed
             }
         }
     }

@@ -140,6 +140,12 @@ extension IntegrationTests {
                 let good = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n"
                 _ = try Selfheal.write(good, "a.yaml", in: folder)
                 try await life.says("\(path): 1 step, no errors")
+                // So it is when a runbook changes that it has come to call.
+                _ = try Selfheal.write(good.replacing("runbook: a", with: "runbook: b"), "b.yaml", in: folder)
+                _ = try Selfheal.write(good.replacing("pause: 1s", with: "call: { runbook: b }"), "a.yaml", in: folder)
+                try await life.says("no errors", times: 2)
+                _ = try Selfheal.write("runbook: b\nsteps: [{ id: a, pause: 1s, bogus: 1 }]\n", "b.yaml", in: folder)
+                try await life.says("\(path): 1 error", times: 3)
             }
         }
 

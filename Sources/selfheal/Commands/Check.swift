@@ -57,16 +57,29 @@ struct Check: ParsableCommand {
             return configuration.map { found in loaded.map { $0.compared(with: found) } } ?? loaded
         }
         let loaded = load(self.files)
-        let isFine = Self.report(loaded, self.format, strict: self.strict)
         guard self.watch else {
+            let isFine = Self.report(loaded, self.format, strict: self.strict)
             // With everything still in memory: what ends need not be taken apart.
             withExtendedLifetime(loaded) {
                 Glibc.exit((isFine ? ExitCode.success : ExitCode.answerIsNo).rawValue)
             }
         }
-        try FileWatch(self.files).forEachChange { changed in
+        var read = Dictionary(zip(self.files, loaded.map { $0.files.map(\.path) })) { first, _ in first }
+        var watch = try FileWatch(self.files + read.values.joined())
+        _ = Self.report(loaded, self.format, strict: self.strict)
+        while true {
+            let changed = try watch.nextChange()
+            let files = self.files.filter {
+                changed.contains($0) || read[$0]?.contains(where: changed.contains) == true
+            }
+            let loaded = load(files)
+            for (file, runbook) in zip(files, loaded) {
+                // One that is gone for a moment is still of interest.
+                read[file] = Array(Set(read[file] ?? []).union(runbook.files.map(\.path)))
+            }
+            try watch.add(Array(read.values.joined()))
             Terminal.say("")
-            _ = Self.report(load(changed), self.format, strict: self.strict)
+            _ = Self.report(loaded, self.format, strict: self.strict)
         }
     }
 

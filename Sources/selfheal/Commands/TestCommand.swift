@@ -57,12 +57,13 @@ struct TestCommand: ParsableCommand {
             try self.exit(by: first)
             return
         }
-        let watch = try FileWatch(first.watched)
-        let notice = "\nwatching \(first.watched.count.counted("file")); Ctrl-C ends it"
-        Terminal.say(notice)
-        try watch.forEachChange { _ in
-            _ = self.test(files)
-            Terminal.say(notice)
+        var watch = try FileWatch(first.watched)
+        var last = first
+        while true {
+            Terminal.say("\nwatching \(last.watched.count.counted("file")); Ctrl-C ends it")
+            try watch.nextChange()
+            last = self.test(files)
+            try watch.add(last.watched)
         }
     }
 
