@@ -31,6 +31,7 @@ package struct CheckedMonitor: Sendable {
         guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
             return (nil, compiler.diagnostics)
         }
-        return (CheckedMonitor(probe: probe, healthy: healthy), compiler.diagnostics)
+        let unasked = syntax.healthy.map { QuestionRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
+        return (CheckedMonitor(probe: probe, healthy: healthy), compiler.diagnostics + unasked)
     }
 }

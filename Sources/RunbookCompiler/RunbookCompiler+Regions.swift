@@ -19,6 +19,8 @@ struct RegionScope {
     var current = 0
     /// What the last `run` that was compiled runs.
     var commands: [RuleRegion.Command] = []
+    /// What its own steps have set so far.
+    var ownNames: Set<String> = []
 
     var following: Destination {
         self.current + 1 < self.count ? .state(self.current + 1) : .end

@@ -430,6 +430,10 @@ extension RunbookCompiler {
                 || self.syntax.selections.contains { $0.name.value == value.name.value }
             if !isTaken, let before = scope.types.type(of: value.name.value), !type.fits(before), !before.fits(type) {
                 self.report(.valueOfAnotherType(value.name.value, before, type, at: value.name.span))
+            } else if !isTaken, scope.ownNames.insert(value.name.value).inserted,
+                self.hides(value.name.value, in: scope)
+            {
+                self.report(.hiddenValue(value.name.value, at: value.name.span))
             }
             if let typed {
                 named.append(NamedExpression(name: value.name.value, value: typed.expression))
@@ -439,6 +443,12 @@ extension RunbookCompiler {
             scope.types.add(name, type)
         }
         return .set(values: named)
+    }
+
+    /// Whether a loop or a branch sees a name that is set outside of it.
+    private func hides(_ name: String, in scope: RegionScope) -> Bool {
+        (scope.role == .loop || scope.role == .branch) && scope.types.type(of: name) != nil
+            && self.environment.steps.definitions[name, default: []].count > 1
     }
 
     private mutating func pause(_ length: ExpressionSyntax, _ scope: RegionScope) -> PlanAction? {

@@ -3,6 +3,7 @@
 
 import CELExpressions
 import RunPlan
+import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
@@ -17,7 +18,7 @@ extension RunbookCompiler {
         guard text.holds("=") || text.holds(" in "), text.holds("'") || text.holds("\"") else {
             return
         }
-        var comparisons = WordComparisons(cel, scope, self.syntax)
+        var comparisons = WordComparisons(cel, scope, self.syntax, self.environment.steps)
         for strange in comparisons.strange() {
             self.report(.strangeWord(strange.word, for: strange.field, among: strange.known, at: span(strange.range)))
         }
@@ -72,10 +73,12 @@ private struct WordComparisons {
     private let expression: CELExpression
     private let scope: TypeScope
     private let syntax: RunbookSyntax
+    private let steps: StepTypes
     private var locals: [Local] = []
     private var found: [Strange] = []
 
-    init(_ expression: CELExpression, _ scope: TypeScope, _ syntax: RunbookSyntax) {
+    init(_ expression: CELExpression, _ scope: TypeScope, _ syntax: RunbookSyntax, _ steps: StepTypes) {
+        self.steps = steps
         self.expression = expression
         self.scope = scope
         self.syntax = syntax
@@ -144,7 +147,20 @@ private struct WordComparisons {
         else {
             return nil
         }
-        return known.words
+        let words = known.words + (self.isCall(selection.operand) ? Self.endsOfCalls : [])
+        return words.contains(text) ? nil : words
+    }
+
+    /// What a called runbook may come out as, and no other step.
+    private static let endsOfCalls = [RunOutcome.notNeeded, .escalated].map(\.rawValue)
+
+    private func isCall(_ node: CELNode) -> Bool {
+        guard case .select(let step) = node.kind, case .global("steps") = step.operand.kind,
+            case .call? = self.steps.step(named: step.field)?.verb
+        else {
+            return false
+        }
+        return true
     }
 
     /// Asked for what looks wrong alone, because it takes another check.
@@ -182,6 +198,15 @@ extension Diagnostic {
             span: span,
             help: "it is one of \(known.map { "'\($0)'" }.joined(separator: ", "))",
             slip: slip
+        )
+    }
+
+    static func hiddenValue(_ name: String, at span: SourceSpan) -> Self {
+        .advice(
+            Code(467),
+            "this '\(name)' is another than the one outside, which stays as it is",
+            at: span,
+            help: "give it a name of its own; from outside a loop is read by steps.ID.items"
         )
     }
 

@@ -166,6 +166,7 @@ package struct RunbookCompiler {
             plan: plan,
             lists: self.lists,
             stepUse: self.stepUse,
+            known: self.environment.steps,
             warnings: self.diagnostics
         )
         self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)

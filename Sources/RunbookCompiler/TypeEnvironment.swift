@@ -120,6 +120,10 @@ final class StepTypes {
         self.places[name] != nil
     }
 
+    func step(named name: String) -> StepSyntax? {
+        self.places[name].map { self.steps[$0].step }
+    }
+
     /// The names that nodes may come from: those in the expression, and the one all of whose nodes it has by way of variables and results.
     func origins(of expression: ExpressionSyntax?) -> Set<String> {
         var names = Set(expression?.cel?.freeNames ?? [])

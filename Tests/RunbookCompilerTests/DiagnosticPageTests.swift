@@ -41,6 +41,10 @@ import Testing
         462: "consecutive: ❶10❶",
         463: "when: ❶steps.look.results.all(r, !r.serving)❶",
         464: "step: ❶rest❶",
+        465: "result.❶under_replicated❶",
+        466: "targets: ❶brokers❶, command",
+        467: "set: { ❶seen❶: seen",
+        468: "❶if_timed_out❶",
     ]
 
     static let codes: [Diagnostic.Code] = {

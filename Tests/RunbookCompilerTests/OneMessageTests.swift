@@ -263,4 +263,15 @@ import Testing
         )
         #expect(checked.diagnostics.map(\.slip?.meant) == [meant])
     }
+
+    @Test(arguments: ["not_needed", "escalated", "esclated"])
+    func `a call has the outcomes of a run`(word: String) {
+        let steps =
+            "[{ id: c, call: { runbook: other } }, { id: p, when: \"steps.c.outcome == '\(word)'\", pause: 1s }]"
+        let checked = CheckedRunbook(
+            SourceFile(path: "r.yaml", text: "runbook: r\nsteps: \(steps)\n"),
+            loader: RunbookLoader { SourceFile(path: $0, text: "runbook: other\nsteps: [{ id: a, pause: 1s }]\n") }
+        )
+        #expect(checked.diagnostics.map(\.slip?.meant) == (word == "esclated" ? ["escalated"] : []))
+    }
 }

@@ -34,6 +34,10 @@ import Testing
         return [text.replacing(old, with: new)]
     }
 
+    private static func look(_ probe: String) -> String {
+        "probe: { targets: brokers, \(probe) }"
+    }
+
     private static let ask = "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }"
     private static let stop = "run: { targets: zk, service: zookeeper, do: stop }"
     private static let wipe = "run: { targets: '[zk[0]]', command: [rm, -rf, /data], effect: wipes }"
@@ -59,6 +63,17 @@ import Testing
         (410, ["pause: 1x", "run: { targets: zk, \(restart), batch: { size: 3 } }"]),
         (410, [change, "run: { targets: 'steps.s0.results.map(r, r.target)', \(restart), batch: { size: 3 } }"]),
         (416, ["set: { all: zk }", "run: { targets: all, service: zookeeper, do: stop }"]),
+        (465, [look("kafka: { ask: [lag] }"), "when: 'steps.s0.results.all(r, r.offline == 0)', pause: 1s"]),
+        (465, [look("kafka: {}"), "set: { late: 'steps.s0.results[0].lag_seconds' }"]),
+        (465, ["\(change), verify: { zookeeper: { ask: [srvr] }, expect: result.data == 'intact' }"]),
+        (
+            467,
+            [
+                "set: { n: '1' }",
+                "parallel: { branches: { a: [{ id: a, set: { n: '2' } }], b: [{ id: b, pause: 1s }] } }",
+            ]
+        ),
+        (451, ["\(change), retry: { attempts: 5, initial: 2m, within: 1m }"]),
         (101, ["run: { local: true, effect: changes, script: [touch, x] }"]),
         (203, ["pause: 1x", "finish: { outcome: succeeded }", "pause: 1s"]),
     ]
@@ -82,5 +97,25 @@ import Testing
         for steps in [Self.roll("6m", "6m, if_failed: back"), tolerant, careful] {
             #expect(!Self.codes(steps).contains { (410...417).contains($0) }, "\(steps)")
         }
+    }
+
+    @Test(arguments: [
+        [
+            look("kafka: {}"), look("kafka: { ask: [lag] }"),
+            "when: '(steps.s0.results + steps.s1.results).exists(r, r.lag_seconds > 1)', pause: 1s",
+        ],
+        [look("kafka: {}"), "when: \"steps.s0.results.map(r, {'offline': 1}).all(x, x.offline > 0)\", pause: 1s"],
+        [
+            "for_each: { as: n, in: zk }, steps: [{ id: a, \(change) }, { id: b, \(change.replacing("zk", with: "'[n]'")) }]"
+        ],
+        [look("kafka: {}"), "when: \"steps.s0.results.all(r, r.target.labels.offline == 'no')\", pause: 1s"],
+        [
+            "for_each: { as: n, in: zk }, steps: [{ id: a, run: { targets: zk, command: [block, '${{ n.name }}'], effect: changes } }]"
+        ],
+        ["for_each: { as: n, in: zk }, steps: [{ id: a, set: { m: '1' } }, { id: b, set: { m: m + 1 } }]"],
+        ["for_each: { as: n, in: zk }, steps: [{ id: a, pause: 1s }], deadline: 1m, if_timed_out: s1", "pause: 1s"],
+    ])
+    func `what only looks like a slip is not spoken of`(steps: [String]) {
+        #expect(!Self.codes(steps).contains { $0 < 400 || $0 >= 465 }, "\(Self.codes(steps))")
     }
 }

@@ -73,7 +73,7 @@ import Testing
         runbook(
             """
               - id: look
-                probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
+                probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
               - id: ask
                 request: { url: "http://control/state" }
               - id: route

@@ -305,14 +305,18 @@ extension StepSyntax {
         self.probes.compactMap { if case .http(let url, _, let path, _) = $0 { url ?? path } else { nil } }
     }
 
+    /// That of a `probe` or a `wait`.
+    var probe: ProbeKindSyntax? {
+        switch self.verb {
+        case .probe(let probe): probe.probe
+        case .wait(let wait): wait.probe
+        default: nil
+        }
+    }
+
     /// That of its `verify`, and its own.
     var probes: [ProbeKindSyntax] {
-        let own: ProbeKindSyntax? =
-            switch self.verb {
-            case .probe(let probe): probe.probe
-            case .wait(let wait): wait.probe
-            default: nil
-            }
+        let own = self.probe
         return own == nil && self.verify == nil ? [] : [self.verify?.probe, own].compactMap { $0 }
     }
 }

@@ -18,6 +18,7 @@ struct ExpertRules {
     private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
     let stepUse: NameUse
+    private let known: StepTypes
     private var warned: WarnedPlaces
 
     /// Where there is a warning already; few rules ask.
@@ -35,12 +36,14 @@ struct ExpertRules {
         plan: Plan,
         lists: [RegionID: RuleRegion],
         stepUse: NameUse,
+        known: StepTypes,
         warnings: [Diagnostic]
     ) {
         self.syntax = syntax
         self.plan = plan
         self.lists = lists
         self.stepUse = stepUse
+        self.known = known
         self.warned = WarnedPlaces([])
         self.warned = self.after(warnings).warned
     }
@@ -81,7 +84,7 @@ struct ExpertRules {
         }
         found += CommandRules.check(regions) + WordRules.check(regions) + order.check(regions)
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
-        found += TimeRules.check(regions, self)
+        found += TimeRules.check(regions, self) + QuestionRules.check(regions, self.known)
         found += self.aboutSingleSteps(in: self.undoings)
         // Who destroys data without a copy need not be told that it is all of it.
         let rest = self.after(found)

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
 import RunVocabulary
 import RunbookLanguage
@@ -8,7 +9,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// Arrows that lead where nobody wants to go: to an act on a guess, and from a failure into a good end.
+/// Arrows that lead where nobody wants to go: to an act on a guess, from a failure into a good end, and round and round.
 enum RouteRules {
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.flatMap { region in
@@ -16,7 +17,55 @@ enum RouteRules {
             return region.junctions.flatMap { index in
                 self.actOnAGuess(region, index) + self.oneEndForBoth(region, index)
                     + (sad.contains(index) ? self.wrongEnd(region, index) : [])
+                    + self.neverTimesOut(region.steps[index])
+            } + self.actsOnAllEachTime(region)
+        }
+    }
+
+    /// A step of steps fails when one inside times out: only its own time can be up.
+    private static func neverTimesOut(_ step: StepSyntax) -> [Diagnostic] {
+        switch step.verb {
+        case .forEach, .parallel, .call: break
+        default: return []
+        }
+        guard step.deadline == nil, let route = step.routes.first(where: { $0.outcome == .timedOut }) else {
+            return []
+        }
+        return [
+            .advice(
+                Code(468),
+                "'\(step.name.value)' never times out: when a step inside does, it fails",
+                at: route.key,
+                help: "write 'if_failed', or give '\(step.name.value)' a 'deadline'"
+            )
+        ]
+    }
+
+    /// An act that has the loop's list for its targets, and nothing in it that could tell one iteration from another.
+    private static func actsOnAllEachTime(_ region: RuleRegion) -> [Diagnostic] {
+        guard let loop = region.loop, let name = loop.syntax.name?.value, let list = loop.syntax.elements?.text else {
+            return []
+        }
+        // Where the element has an act of its own, or decides, the other may be meant for all.
+        guard !region.acts.contains(where: { $0.nodes?.cel?.freeNames.contains(name) == true }),
+            !region.junctions.contains(where: { if case .choose = region.steps[$0].verb { true } else { false } })
+        else {
+            return []
+        }
+        return region.acts.compactMap { act in
+            let run = act.syntax
+            guard act.effect.changesTheWorld, let targets = run.targets?.nodes, targets.text == list,
+                act.step.when == nil,
+                run.environment.isEmpty, run.input == nil, run.directory == nil, !run.text.holds("${{")
+            else {
+                return nil
             }
+            return .advice(
+                Code(466),
+                "'\(act.step.name.value)' acts on all of the list, once for each of its elements",
+                at: targets.span,
+                help: "write targets: \"[\(name)]\""
+            )
         }
     }
 

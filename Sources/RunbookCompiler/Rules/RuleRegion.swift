@@ -195,6 +195,9 @@ struct RuleRegion {
     /// The steps with a condition that reads a step which does not stand above them.
     private(set) var readingAhead: [Int] = []
 
+    /// Whether a probe has an `ask`.
+    private(set) var asksQuestions = false
+
     init(steps: [StepSyntax]) {
         self.steps = steps
     }
@@ -228,9 +231,10 @@ struct RuleRegion {
         if isJunction { self.junctions.append(index) }
         if step.deadline != nil { self.hurried.append(step) }
         if step.undoKey != nil { self.undoable.append(step) }
-        for probe in step.probes where self.probing.last !== step {
+        for probe in step.probes {
             switch probe {
-            case .ssh, .http: self.probing.append(step)
+            case .ssh, .http: self.probing += self.probing.last === step ? [] : [step]
+            case .kafka, .zookeeper: self.asksQuestions = true
             default: break
             }
         }

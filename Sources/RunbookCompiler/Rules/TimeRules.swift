@@ -18,7 +18,8 @@ enum TimeRules {
     private static let mostRestarts = 3
 
     static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
-        act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : []
+        (act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : [])
+            + self.pauseBeyondBudget(act.step)
     }
 
     static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
@@ -72,6 +73,21 @@ enum TimeRules {
                 "\(attempts.value) restarts in a row do not heal what three did not",
                 at: attempts.span,
                 help: "write attempts: \(self.mostRestarts) or less, and lead 'if_failed' to a person"
+            )
+        ]
+    }
+
+    private static func pauseBeyondBudget(_ step: StepSyntax) -> [Diagnostic] {
+        guard let pause = step.retry?.initial, let within = step.retry?.within, pause.value > within.value else {
+            return []
+        }
+        return [
+            .advice(
+                Code(451),
+                "'\(step.name.value)' would pause for \(pause.value) before it tries again, and may try for \(within.value)",
+                at: pause.span,
+                notes: [Diagnostic.Note(message: "its attempts have no more time than this", span: within.span)],
+                help: "make the one shorter or the other longer"
             )
         ]
     }

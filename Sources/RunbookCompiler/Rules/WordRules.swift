@@ -21,13 +21,14 @@ enum WordRules {
             return []
         }
         if first.text.utf8.contains(UInt8(ascii: " ")), first.cel?.soleLiteral != nil {
-            let split = first.text.split(separator: " ").joined(separator: ", ")
+            let split = first.text.split(separator: " ").map(String.init)
             return [
                 .advice(
                     Diagnostic.Code(407),
                     "'\(first.text)' is taken for the name of one program",
                     at: first.span,
-                    help: "write each word for itself: [\(split)]"
+                    help: split.contains(where: self.isOperator)
+                        ? "write it as a 'script:'" : "write each word for itself: [\(split.joined(separator: ", "))]"
                 )
             ]
         }
