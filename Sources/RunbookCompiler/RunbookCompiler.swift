@@ -19,6 +19,8 @@ package struct RunbookCompiler {
     var parameterUse = NameUse("parameters")
     var settingUse = NameUse("settings")
     var stepUse = NameUse("steps")
+    /// Whether ``QuestionRules`` have anything to look at.
+    var readsAskedField = false
     /// The other clusters that expressions name, in the order of their first mention.
     var clusterNames: [PlanClusterName] = []
     /// What was found wrong with the text before.
@@ -166,7 +168,7 @@ package struct RunbookCompiler {
             plan: plan,
             lists: self.lists,
             stepUse: self.stepUse,
-            known: self.environment.steps,
+            asked: self.readsAskedField ? self.environment.steps : nil,
             warnings: self.diagnostics
         )
         self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)

@@ -18,7 +18,8 @@ struct ExpertRules {
     private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
     let stepUse: NameUse
-    private let known: StepTypes
+    /// The steps, if a field may be read that takes a question of its own.
+    private let asked: StepTypes?
     private var warned: WarnedPlaces
 
     /// Where there is a warning already; few rules ask.
@@ -36,14 +37,14 @@ struct ExpertRules {
         plan: Plan,
         lists: [RegionID: RuleRegion],
         stepUse: NameUse,
-        known: StepTypes,
+        asked: StepTypes?,
         warnings: [Diagnostic]
     ) {
         self.syntax = syntax
         self.plan = plan
         self.lists = lists
         self.stepUse = stepUse
-        self.known = known
+        self.asked = asked
         self.warned = WarnedPlaces([])
         self.warned = self.after(warnings).warned
     }
@@ -84,7 +85,7 @@ struct ExpertRules {
         }
         found += CommandRules.check(regions) + WordRules.check(regions) + order.check(regions)
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
-        found += TimeRules.check(regions, self) + QuestionRules.check(regions, self.known)
+        found += TimeRules.check(regions, self) + (self.asked.map { QuestionRules.check(regions, $0) } ?? [])
         found += self.aboutSingleSteps(in: self.undoings)
         // Who destroys data without a copy need not be told that it is all of it.
         let rest = self.after(found)

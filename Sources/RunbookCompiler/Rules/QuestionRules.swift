@@ -17,11 +17,23 @@ enum QuestionRules {
         .mntr: ["synced_followers", "quorum_size"], .diskEpoch: ["data"], .clusterID: ["cluster_id"],
     ]
 
-    static func check(_ regions: [RuleRegion], _ known: StepTypes) -> [Diagnostic] {
-        guard regions.contains(where: \.asksQuestions) else {
-            return []
+    private static let allFields = Set(Self.kafka.values.joined()).union(Self.zookeeper.values.joined())
+
+    /// Whether it has the name of such a field behind a dot; a long runbook without one is not gone through.
+    static func mayConcern(_ expression: CELExpression) -> Bool {
+        var rest = expression.text.utf8[...]
+        while let dot = rest.firstIndex(of: UInt8(ascii: ".")) {
+            rest = rest[dot...].dropFirst()
+            let name = rest.prefix { $0 == UInt8(ascii: "_") || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }
+            if self.allFields.contains(String(Substring(name))) {
+                return true
+            }
         }
-        return regions.flatMap(\.steps).flatMap { step in
+        return false
+    }
+
+    static func check(_ regions: [RuleRegion], _ known: StepTypes) -> [Diagnostic] {
+        regions.flatMap(\.steps).flatMap { step in
             step.readings.flatMap { self.check($0.expression, of: $0.probe, among: known) }
         }
     }
@@ -31,7 +43,7 @@ enum QuestionRules {
     /// Nothing is said of an expression that reads anything but probes, or has a map in it: the field may be of that.
     static func check(_ expression: ExpressionSyntax, of own: ProbeKindSyntax?, among known: StepTypes) -> [Diagnostic]
     {
-        guard let cel = expression.cel, !cel.text.holds("{") else {
+        guard let cel = expression.cel, self.mayConcern(cel), !cel.text.holds("{") else {
             return []
         }
         var probes: [ProbeKindSyntax?] = []

@@ -195,9 +195,6 @@ struct RuleRegion {
     /// The steps with a condition that reads a step which does not stand above them.
     private(set) var readingAhead: [Int] = []
 
-    /// Whether a probe has an `ask`.
-    private(set) var asksQuestions = false
-
     init(steps: [StepSyntax]) {
         self.steps = steps
     }
@@ -231,10 +228,9 @@ struct RuleRegion {
         if isJunction { self.junctions.append(index) }
         if step.deadline != nil { self.hurried.append(step) }
         if step.undoKey != nil { self.undoable.append(step) }
-        for probe in step.probes {
+        for probe in step.probes where self.probing.last !== step {
             switch probe {
-            case .ssh, .http: self.probing += self.probing.last === step ? [] : [step]
-            case .kafka, .zookeeper: self.asksQuestions = true
+            case .ssh, .http: self.probing.append(step)
             default: break
             }
         }
