@@ -96,11 +96,16 @@ extension EverydayReader {
         while self.byte == .blank { self.index += 1 }
     }
 
+    /// A carriage return ends it, too, and what stands behind that counts.
+    private mutating func skipComment() {
+        while self.byte != .lineFeed, self.byte != .carriageReturn { self.index += 1 }
+    }
+
     /// Whether only a comment follows on the line; the reader then stands at its end.
     mutating func isAtLineEnd() -> Bool {
         self.skipBlanks()
         if self.byte == .hash, self.index > self.columnBase, self.byte(at: self.index - 1) == .blank {
-            while self.byte != .lineFeed { self.index += 1 }
+            self.skipComment()
         }
         return self.byte == .lineFeed
     }
@@ -122,8 +127,7 @@ extension EverydayReader {
             self.skipBlanks()
             switch self.byte {
             case .lineFeed: continue
-            case .hash:
-                while self.byte != .lineFeed { self.index += 1 }
+            case .hash: self.skipComment()
             case .tab, .carriageReturn, UInt8(ascii: "%"): throw Unsure()
             default:
                 self.indentation = self.index - start
