@@ -132,7 +132,7 @@ extension EverydayReader {
             default:
                 self.indentation = self.index - start
                 // A second document, or the end of this one.
-                if self.indentation == 0, self.line > 1, self.startsDocument || self.endsDocument { throw Unsure() }
+                if self.indentation == 0, self.line > 1 && self.startsDocument || self.endsDocument { throw Unsure() }
                 return
             }
         }

@@ -60,7 +60,7 @@ import Testing
         "a:\tb\n", "a: b\r\n", "a: b: c\n", "a: 'b\n", "? a\n: b\n", "a: b\n---\nc: d\n", "%YAML 1.2\n---\na: b\n",
         "a: [b\n",
         "a: {port:80}\n", "a: >\n  b\n   c\n", "a: |2\n    b\n", "a: \"\\x41\"\n", "a: b\n c: d\n", "- a\nb: c\n",
-        "a: b # c\rd: e\n", "# c\rd: e\na: b\n",
+        "a: b # c\rd: e\n", "# c\rd: e\na: b\n", "...\n",
     ])
     func `it leaves to libyaml what is rare or wrong`(text: String) {
         #expect(!Self.isTaken(text))
