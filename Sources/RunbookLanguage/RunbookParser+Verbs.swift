@@ -1,0 +1,341 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunVocabulary
+import RunbookSource
+import RunbookYAML
+
+/// What a step does, and the keys that belong to that.
+extension RunbookParser {
+    /// Nothing when no verb is there, which is reported; an invalid one when its body is wrong.
+    func verb(_ reader: inout MappingReader, among verbs: KeyChoice) -> Spanned<VerbSyntax>? {
+        guard let (pair, second) = reader.choice(of: verbs) else {
+            let strange = reader.unknownKeys.filter { !Self.commonKeys.contains($0) }
+            let misspelt = strange.first { DidYouMean.suggestion(for: $0, among: verbs.words) != nil }
+            let place = (misspelt ?? strange.first).flatMap { reader.keySpan($0) } ?? reader.span
+            self.sink.report(
+                .noVerb(
+                    in: reader.what,
+                    keys: [misspelt ?? strange.first].compactMap { $0 },
+                    verbs: verbs.words,
+                    at: place
+                )
+            )
+            return nil
+        }
+        let word = pair.key.text
+        if let second = second?.key {
+            self.sink.report(
+                .severalVerbs(word, second.text, in: reader.what, at: second.span, first: pair.key.span)
+            )
+            // Whether the other keys fit cannot be said of two steps in one.
+            return Spanned(.invalid, at: pair.key.span)
+        }
+        if word == "for_each" {
+            _ = reader.take("steps")
+        }
+        return Spanned(self.verb(word, pair.value, &reader) ?? .invalid, at: pair.key.span)
+    }
+
+    /// The keys of a step that are no verbs.
+    private static let commonKeys = [
+        "title", "when", "require", "timeout", "deadline", "retry", "verify", "undo", "max_visits", "next", "if_failed",
+        "if_timed_out", "if_refused", "if_in_doubt",
+    ]
+
+    /// For who writes a verb in one word.
+    private static let examples = [
+        "probe": "write probe: { targets: ensemble, zookeeper: { ask: [srvr] } }",
+        "wait": "write wait: { targets: ensemble, tcp: { port: client }, until: \"result.open\" }",
+        "run": "write run: { targets: ensemble, service: zookeeper, do: restart }",
+        "request": "write request: { url: \"http://…\", effect: reads }",
+        "approve": "write approve: { message: …, from: [role:sre], timeout: 15m, on_timeout: refused }",
+        "notify": "write notify: { channels: [oncall], message: … }",
+        "parallel": "write parallel: { branches: … }",
+        "for_each": "write for_each: { as: node, in: ensemble }",
+        "call": "write call: { runbook: NAME.yaml }",
+        "finish": "write finish: { outcome: succeeded }",
+    ]
+
+    private func verb(_ word: String, _ body: YAMLNode, _ step: inout MappingReader) -> VerbSyntax? {
+        switch word {
+        case "pause": return self.pause(body, step).map { .pause($0) }
+        case "set": return self.set(body).map { .set($0) }
+        case "choose": return self.choose(body).map { .choose($0) }
+        default: break
+        }
+        let pause = word == "wait" ? body.spannedText.flatMap { Milliseconds(text: $0.value) } : nil
+        var help = pause.map { "'wait' looks until something is so; write 'pause: \($0)' to let time pass" }
+        if body.scalar?.isNull ?? false {
+            // They are known now, and so no mistakes of their own.
+            let beside = step.pairs(of: step.unknownKeys.filter { !Self.commonKeys.contains($0) })
+            let keys = beside.map { "'\($0.key.text)'" }.joined(separator: ", ")
+            help = beside.isEmpty ? nil : "indent what belongs to it: \(keys)"
+        }
+        guard var reader = MappingReader(body, kind: "", name: word, sink: self.sink, help: help ?? Self.examples[word])
+        else {
+            return nil
+        }
+        defer { reader.finish() }
+        switch word {
+        case "probe":
+            return .probe(ProbeSyntax(targets: self.targets(&reader), probe: self.requiredProbe(&reader)))
+        case "wait": return .wait(self.wait(&reader))
+        case "run": return .run(self.run(&reader))
+        case "request": return .request(self.request(&reader))
+        case "approve": return .approve(self.approve(&reader))
+        case "notify":
+            return .notify(
+                NotifySyntax(
+                    channels: self.requiredTexts("channels", &reader, because: "say who is told: channels: [oncall]"),
+                    emptyChannels: self.emptyList("channels", &reader),
+                    severity: reader.word("severity"),
+                    message: self.requiredTemplate("message", &reader, because: "say what people read")
+                )
+            )
+        case "parallel": return .parallel(self.parallel(&reader))
+        case "for_each": return .forEach(self.forEach(&reader, step: &step))
+        case "call": return .call(self.call(&reader))
+        default:
+            let text = reader.require("outcome", because: "say how the run ends: outcome: succeeded")
+                .flatMap { reader.text($0, "outcome") }
+            // A run is cancelled by people, and by no step.
+            let outcome: Spanned<RunOutcome>? = text.flatMap { reader.word($0, "outcome", besides: [.cancelled]) }
+            return .finish(FinishSyntax(outcome: outcome, message: reader.template("message")))
+        }
+    }
+
+    private func requiredTexts(
+        _ key: String,
+        _ reader: inout MappingReader,
+        because help: String
+    ) -> [Spanned<String>] {
+        guard reader.require(key, because: help) != nil else {
+            return []
+        }
+        return (reader.texts(key) ?? []).compactMap { reader.plain($0, key) }
+    }
+
+    /// Where a list stands that is written out and has nothing in it.
+    private func emptyList(_ key: String, _ reader: inout MappingReader) -> SourceSpan? {
+        reader.take(key).flatMap { $0.sequence?.isEmpty ?? false ? $0.span : nil }
+    }
+
+    private func requiredTemplate(
+        _ key: String,
+        _ reader: inout MappingReader,
+        because help: String
+    ) -> TemplateSyntax? {
+        reader.require(key, because: help).flatMap { reader.template($0, key) }
+    }
+
+    private func wait(_ reader: inout MappingReader) -> WaitSyntax {
+        WaitSyntax(
+            targets: self.targets(&reader),
+            probe: self.requiredProbe(&reader),
+            until: reader.requiredExpression("until", because: "say what is waited for: until: \"result.serving\""),
+            every: reader.interval("every"),
+            consecutive: reader.int("consecutive", in: 1...1_000)
+        )
+    }
+
+    private func run(_ reader: inout MappingReader) -> RunSyntax {
+        var run = RunSyntax()
+        run.targets = self.targets(&reader)
+        run.local = reader.bool("local")
+        let service = reader.plainText("service")
+        let verb = reader.text("do")
+        if let service {
+            _ = reader.require("do", because: "write do: start, stop, restart or status")
+            run.command = verb.map { .service(name: service, verb: $0) }
+        } else if let command = reader.templates("command") {
+            run.command = .command(command)
+        } else if reader.text("script") != nil, let script = reader.take("script")?.scalar {
+            run.command = .script(ScriptSyntax(scalar: script))
+        }
+        let given = reader.choice(of: Self.commands)
+        if let given, let second = given.second {
+            self.sink.report(.severalCommands(at: second.key.span, first: given.pair.key.span))
+        } else if given == nil, reader.pair("do") != nil {
+            _ = reader.require("service", because: "name the service to \(verb?.value ?? "start")")
+        } else if given == nil || reader.take("command")?.sequence?.isEmpty ?? false {
+            if !reader.hasMisspelling(of: ["service", "command", "script", "do"]) {
+                self.sink.report(.noCommand(at: reader.span))
+            }
+        }
+        run.environment = (reader.named("env", "a mapping of names to texts") ?? []).compactMap { name, value in
+            reader.template(value, name.value).map { EnvironmentSyntax(name: name, value: $0) }
+        }
+        run.effect = reader.word("effect")
+        run.hasWrongEffect = run.effect == nil && reader.pair("effect") != nil
+        run.repeating = reader.word("repeat")
+        run.batch = reader.take("batch").flatMap(self.batch)
+        run.become = reader.take("become").flatMap { self.become($0, reader) }
+        run.directory = reader.take("directory").flatMap { reader.template($0, "directory") }
+        run.input = reader.take("stdin").flatMap { reader.template($0, "stdin") }
+        return run
+    }
+
+    private static let commands: KeyChoice = ["service", "command", "script"]
+
+    private func batch(_ node: YAMLNode) -> BatchSyntax? {
+        guard var reader = MappingReader(node, what: "'batch'", sink: self.sink) else {
+            return nil
+        }
+        defer { reader.finish() }
+        return BatchSyntax(
+            size: reader.count("size", least: 1),
+            ramp: reader.counts("ramp", least: 1),
+            order: reader.expression("order"),
+            pause: reader.duration("pause"),
+            maxFailures: reader.count("max_failures", least: 0)
+        )
+    }
+
+    private func approve(_ reader: inout MappingReader) -> ApproveSyntax {
+        let before = self.sink.diagnostics.count
+        let from = self.requiredTexts("from", &reader, because: "say who may answer: from: [role:sre]")
+        let isComplete = self.sink.diagnostics.count == before
+        return ApproveSyntax(
+            message: self.requiredTemplate("message", &reader, because: "say what people decide"),
+            from: from,
+            fromSpan: isComplete ? reader.take("from")?.span : nil,
+            needed: reader.int("needed", in: 1...100),
+            timeout: reader.interval("timeout"),
+            onTimeout: reader.text("on_timeout"),
+            channels: reader.texts("channels") ?? [],
+            emptyChannels: self.emptyList("channels", &reader),
+            span: reader.span,
+            isTimeoutMisspelt: reader.hasMisspelling(of: ["timeout"])
+        )
+    }
+
+    private func choose(_ body: YAMLNode) -> ChooseSyntax? {
+        var choose = ChooseSyntax(branches: [], otherwise: nil, ifUnknown: nil, span: body.span)
+        guard case .sequence(let elements) = body.kind else {
+            let help = "write a list of '- when: …' with 'next:', and '- otherwise: STEP'"
+            self.sink.report(.wrongShape("'choose'", needed: "a list of branches", found: body, help: help))
+            return nil
+        }
+        for element in elements {
+            guard var reader = MappingReader(element, what: "a branch of 'choose'", sink: self.sink) else {
+                choose.isIncomplete = true
+                continue
+            }
+            if let pair = reader.pair("otherwise") {
+                if pair.value.isNull, let next = reader.text("next") {
+                    self.sink.report(.answerBelow(pair.key.text, next.value, at: next.span))
+                    choose.otherwise = next
+                    continue
+                }
+                choose.otherwise = self.onlyAnswer(pair, before: choose.otherwise, reader)
+                choose.isIncomplete = choose.isIncomplete || choose.otherwise == nil
+            } else if let pair = reader.pair("if_unknown") {
+                choose.ifUnknown = self.onlyAnswer(pair, before: choose.ifUnknown, reader)
+            } else if reader.hasMisspelling(of: ["otherwise", "if_unknown"]) {
+                choose.isIncomplete = true
+            } else {
+                let when = reader.requiredExpression("when", because: "or 'otherwise: STEP', or 'if_unknown: STEP'")
+                let next = reader.requiredText("next", because: "say which step the branch leads to")
+                choose.branches.append(ChooseSyntax.Branch(when: when, next: next))
+            }
+            reader.finish()
+        }
+        return choose
+    }
+
+    /// Where `otherwise` or `if_unknown` leads; a second one would silently win over the first.
+    private func onlyAnswer(_ pair: YAMLPair, before: Spanned<String>?, _ reader: MappingReader) -> Spanned<String>? {
+        if let before {
+            self.sink.report(.secondAnswer(pair.key.text, at: pair.key.span, first: before.span))
+            return before
+        }
+        if let next = pair.value["next"]?.scalar {
+            self.sink.report(.answerBelow(pair.key.text, next.text, at: pair.value.span))
+            return Spanned(next.text, at: next.span)
+        }
+        return reader.text(pair.value, pair.key.text)
+    }
+
+    private func forEach(_ reader: inout MappingReader, step: inout MappingReader) -> ForEachSyntax {
+        let name = reader.requiredText("as", because: "name the element: as: node")
+        if let name {
+            self.checkName(name, what: "variable")
+        }
+        let steps = step.require("steps", because: "list what is done for each element, beside 'for_each:'")
+        let (pause, computedPause) = self.span("pause", &reader)
+        return ForEachSyntax(
+            name: name,
+            elements: reader.requiredExpression("in", because: "say over which list: in: ensemble"),
+            serial: reader.count("serial", least: 1),
+            pause: pause,
+            computedPause: computedPause,
+            stopAfterFailures: reader.int("stop_after_failures", in: 1...100_000),
+            steps: steps.map { self.steps($0, of: "the loop", under: "steps") } ?? []
+        )
+    }
+
+    private func set(_ body: YAMLNode) -> [SetSyntax]? {
+        guard case .mapping(let pairs) = body.kind, let reader = MappingReader(body, what: "'set'", sink: self.sink)
+        else {
+            self.sink.report(.wrongShape("'set'", needed: "a mapping of names to expressions", found: body, help: nil))
+            return nil
+        }
+        return pairs.map { pair in
+            let name = Spanned(pair.key.text, at: pair.key.span)
+            self.checkName(name, what: "value")
+            return SetSyntax(name: name, value: reader.expression(pair.value, name.value))
+        }
+    }
+
+    /// A duration, or an expression that yields one.
+    func span(
+        _ key: String,
+        _ reader: inout MappingReader
+    ) -> (Spanned<Milliseconds>?, ExpressionSyntax?) {
+        guard let node = reader.take(key) else {
+            return (nil, nil)
+        }
+        guard let scalar = node.scalar, !scalar.isNull else {
+            return (reader.interval(key), nil)
+        }
+        // Nearly all are durations, and right: what looks like one is looked at by characters only when it is not.
+        let length = Milliseconds(text: scalar.text)
+        if let length, length > .zero {
+            return (Spanned(length, at: node.span), nil)
+        }
+        if length != nil || Self.looksLikeDuration(scalar.text) {
+            return (reader.interval(key), nil)
+        }
+        return (nil, reader.expression(node, key))
+    }
+
+    /// Whether a text was meant to be a duration, right or wrong.
+    private static func looksLikeDuration(_ text: String) -> Bool {
+        let length = text.hasPrefix("-") ? text.dropFirst() : text[...]
+        return length.first?.isNumber ?? true && length.allSatisfy(self.isOfDuration)
+    }
+
+    /// `30s`, or an expression that yields a duration.
+    private func pause(_ body: YAMLNode, _ reader: MappingReader) -> ExpressionSyntax? {
+        guard body.scalar != nil else {
+            let help = "write pause: 5s, or an expression that yields a duration, in quotes if it begins with a bracket"
+            self.sink.report(.wrongShape("'pause'", needed: "a duration", found: body, help: help))
+            return nil
+        }
+        guard let scalar = body.scalar, let length = Milliseconds(text: scalar.text) else {
+            if let scalar = body.scalar, !scalar.text.isEmpty, Self.looksLikeDuration(scalar.text) {
+                self.sink.report(.badDuration(scalar.text, at: scalar.span))
+                return ExpressionSyntax(scalar: scalar, cel: nil)
+            }
+            return reader.expression(body, "pause")
+        }
+        let (cel, _) = self.sink.parseExpression("duration('\(length.count)ms')")
+        return ExpressionSyntax(scalar: scalar, cel: cel)
+    }
+
+    private static func isOfDuration(_ character: Character) -> Bool {
+        character.isLetter || character.isNumber || character == "." || character == " "
+    }
+}
