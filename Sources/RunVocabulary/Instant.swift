@@ -129,7 +129,7 @@ extension Milliseconds: CustomStringConvertible {
 
     /// Reads `500ms`, `30s`, `5m`, `2h`, `1d` and their concatenations in falling order (`1m30s`).
     ///
-    /// - Returns: `nil` when the text is no duration: no unit, an unknown one, a sign, or more than Int64 holds.
+    /// - Returns: `nil` when the text is no duration: no unit, an unknown one, a sign, or more than a hundred years.
     package init?(text: String) {
         var total: Int64 = 0
         var largestAllowed = Int64.max
@@ -161,8 +161,14 @@ extension Milliseconds: CustomStringConvertible {
             }
             total = sum
         }
+        guard total <= Self.longestWritten.count else {
+            return nil
+        }
         self.count = total
     }
+
+    /// A hundred years: sums and small multiples of what people write cannot overflow.
+    package static let longestWritten = Milliseconds(36_500 * 86_400_000)
 
     /// The unit that is written at a place, and where it ends.
     private static func unit(
