@@ -128,9 +128,10 @@ private struct EffectiveReading {
         if let reference = origin.reference, reference.contains("${file:") {
             return true
         }
-        // What a variable puts into the path of an address is mostly a token.
-        if let address = origin.reference?.split(separator: "://").dropFirst().first,
-            address.drop(while: { $0 != "/" }).contains("${")
+        // What a variable puts into the path or the query of an address is mostly a token.
+        if origin.reference != nil,
+            let address = self.files[scalar.span.path]?.text(of: scalar.span).split(separator: "://").dropFirst().first,
+            address.drop(while: { $0 != "/" && $0 != "?" }).contains("${")
         {
             return true
         }

@@ -78,6 +78,19 @@ import Testing
         )
     }
 
+    @Test(arguments: ["http://a/?k=${KEY}", "http://a?k=${KEY}", "http://a/${KEY}"])
+    func `what a variable puts into an address is masked`(address: String) throws {
+        let text = """
+            cluster: { nodes: [{ name: a, host: a, roles: [app], monitors: [{ http: { url: "\(address)" } }] }] }
+            """
+        let loaded = Loaded(text, environment: ["KEY": "hunter2"])
+        #expect(try !#require(EffectiveConfiguration(loaded.result, withDefaults: true)).yaml.contains("hunter2"))
+    }
+
+    @Test func `an interval of more than a hundred years is refused`() {
+        #expect(Loaded.withCluster("monitoring: { interval: 106751991167d }").diagnostics.map(\.code.number) == [533])
+    }
+
     @Test func `no secret is in the JSON, either`() throws {
         let loaded = Loaded(
             Self.text,
