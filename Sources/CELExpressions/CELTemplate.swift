@@ -64,6 +64,15 @@ package struct CELTemplate: Hashable, Sendable {
         return (CELTemplate(text: text, parts: parts), [])
     }
 
+    /// The template that says exactly this, whatever is in it.
+    package static func literal(_ text: String) -> CELTemplate {
+        // By bytes, as it is read: an accent behind an opening makes another character of it, and no other opening.
+        let opening = CELTemplateParser.opening
+        let pieces = Array(text.utf8).split(separator: opening, omittingEmptySubsequences: false)
+        let escaped = Array(pieces.joined(separator: [UInt8(ascii: "$")] + opening))
+        return CELTemplate(text: String(decoding: escaped, as: UTF8.self), parts: text.isEmpty ? [] : [.literal(text)])
+    }
+
     /// What is wrong with the expressions, with ranges in the template.
     package func check(in environment: CELEnvironment) -> [CELProblem] {
         self.interpolations.flatMap { interpolation in
@@ -117,7 +126,7 @@ private struct CELTemplateParser {
     private var parts: [CELTemplate.Part] = []
     private(set) var problems: [CELProblem] = []
 
-    private static let opening = Array("${{".utf8)
+    fileprivate static let opening = Array("${{".utf8)
     private static let escapedOpening = Array("$${{".utf8)
     private static let closing = Array("}}".utf8)
 

@@ -28,7 +28,7 @@ extension Plan {
         because reason: String
     ) -> Plan {
         let place = Place(line: 1, column: 1)
-        let question = Self.literal(reason, at: place)
+        let question = Template(.literal(reason), place: place)
         let gate = ApproveAction(
             message: question,
             from: approvers,
@@ -50,7 +50,10 @@ extension Plan {
         let stay = PlanState(
             step: self.freeName("it_may_not"),
             place: place,
-            action: .finish(outcome: .cancelled, message: Self.literal("nobody agreed that it starts", at: place)),
+            action: .finish(
+                outcome: .cancelled,
+                message: Template(.literal("nobody agreed that it starts"), place: place)
+            ),
             routes: Routes(succeeded: .end, otherwise: .end)
         )
         main.states = [ask] + main.states + [stay]
@@ -82,14 +85,6 @@ extension Plan {
             candidate += "_"
         }
         return StepName(candidate)
-    }
-
-    private static func literal(_ text: String, at place: Place) -> Template {
-        let escaped = text.split(separator: "${{", omittingEmptySubsequences: false).joined(separator: "$${{")
-        guard let template = CELTemplate.parse(escaped).0 else {
-            preconditionFailure("a text without placeholders is a template")
-        }
-        return Template(template, place: place)
     }
 }
 

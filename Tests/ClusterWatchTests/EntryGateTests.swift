@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import ClusterWatch
 import RunCore
 import RunPlan
@@ -41,6 +42,17 @@ import Testing
             _ = try machine.handle(.clockReached(at: at(301)))
         }
         return machine
+    }
+
+    @Test(arguments: ["${{\u{301}", "\u{600}${{", "$${{ a }}", "$$${{${{"])
+    func `whatever a label says is text in the question, also when that is read again`(label: String) throws {
+        let plan = try PlanFixture.plan(Self.text).asking([.role("a")], for: .minutes(5), telling: [], because: label)
+        guard case .approve(let gate) = plan[Plan.main].states[0].action else {
+            Issue.record("nobody is asked")
+            return
+        }
+        #expect(gate.message.cel.soleLiteral == label)
+        #expect(CELTemplate.parse(gate.message.text).0 == gate.message.cel)
     }
 
     @Test func `agreed to, the plan goes on as it was written, its jumps included`() throws {
