@@ -46,11 +46,18 @@ package struct Alert: Hashable, Sendable {
     /// What a run is about that a trigger starts for it: the values that the runbook gets.
     ///
     /// Nothing when it gets none, since that is all of the runbook. Labels that the runbook does not read make no difference to what it does, and so none to how often it may.
-    package func concern(for trigger: PlanAlert) -> String? {
+    package func concern(for trigger: PlanAlert, of plan: Plan) -> String? {
         guard self.kind != .cron, !trigger.parameters.isEmpty else {
             return nil
         }
-        return Self.concern(trigger.parameters.map { ($0.name, self.label($0.value)) })
+        let values = trigger.parameters.map { pair in
+            let parameter = plan.parameters.first { $0.name == pair.name }
+            guard let text = self.label(pair.value) else {
+                return (pair.name, parameter?.defaultValue?.text)
+            }
+            return (pair.name, parameter.flatMap { ParameterText.fact(text, of: $0.kind) }?.text ?? text)
+        }
+        return Self.concern(values)
     }
 
     fileprivate static func concern(_ values: [(name: String, text: String?)]) -> String {

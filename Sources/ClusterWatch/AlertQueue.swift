@@ -19,11 +19,11 @@ struct AlertQueue: Hashable, Sendable {
         /// Before then there is no use in looking at it again.
         var restsUntil: Instant?
 
-        init(accepted: AcceptedAlert, trigger: PlanAlert) {
+        init(accepted: AcceptedAlert, trigger: PlanAlert, of plan: Plan) {
             self.accepted = accepted
             self.trigger = trigger
             self.subject = accepted.alert.subject
-            self.concern = accepted.alert.concern(for: trigger)
+            self.concern = accepted.alert.concern(for: trigger, of: plan)
             self.patientUntil = trigger.unless.map { accepted.at + $0.within }
             self.restsUntil = self.patientUntil
         }

@@ -32,17 +32,25 @@ struct GuardRails {
         var cooldown: Milliseconds?
         var limit: Int?
         var limitWindow: Milliseconds?
+        /// What it gives to its run, which may say which nodes that is about.
+        var given: [String: Fact]
 
         init(_ firing: WatchedRunbook.Firing) {
             let trigger = firing.trigger
             self.subject = firing.subject
+            self.given = firing.parameters
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
         }
 
-        init(_ trigger: PlanAlert, subject: String?) {
-            self.subject = subject
+        init(_ waiting: AlertQueue.Waiting) {
+            let trigger = waiting.trigger
+            self.subject = waiting.concern
+            let labels = trigger.parameters.compactMap { pair in
+                waiting.accepted.alert.label(pair.value).map { (pair.name, Fact.string($0)) }
+            }
+            self.given = Dictionary(labels) { $1 }
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow
@@ -93,11 +101,16 @@ struct GuardRails {
     }
 
     /// Why a run that people agree to must not begin now: they may have been asked long ago.
-    func obstacle(to runbook: WatchedRunbook, at moment: Instant) -> String? {
+    func obstacle(to run: KnownRun, of runbook: WatchedRunbook, at moment: Instant) -> String? {
         let verdict =
             self.standstill(of: runbook, at: moment, needsSight: !runbook.plan.isForMassFailure)
-            ?? self.verdict(on: runbook, after: [])
-        return if case .hold(let why, _, _) = verdict { why } else { nil }
+            ?? self.holdForDoubts(runbook) ?? self.holdForFailures(runbook, at: moment)
+            ?? self.verdict(on: runbook, given: run.parameters, after: [])
+        switch verdict {
+        case .hold(let why, _, _): return why
+        case .observe: return "'\(runbook.name)' says 'autonomy: observe' by now, and starts nothing"
+        case .start, .ask, .refuse: return nil
+        }
     }
 
     func verdict(on runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict {
@@ -121,7 +134,7 @@ struct GuardRails {
         if case .busy(let text) = load {
             return .hold(because: text, until: nil)
         }
-        let verdict = self.verdict(on: runbook, after: lately)
+        let verdict = self.verdict(on: runbook, given: cause.given, after: lately)
         if case .unknown(let text) = load, verdict == .start {
             return .ask(because: text)
         }
@@ -139,7 +152,21 @@ struct GuardRails {
         if cause.subject == nil, self.isStarting(runbook.name) {
             return .hold(because: "a run of it is about to begin", until: nil)
         }
-        return self.holdForLocks(runbook)
+        return self.holdForDoubts(runbook) ?? self.holdForLocks(runbook)
+    }
+
+    /// What an earlier run has left in doubt may still be going on; the engine would refuse the next one, and its alert would be used up.
+    private func holdForDoubts(_ runbook: WatchedRunbook) -> Verdict? {
+        let name = runbook.name
+        let places = self.places {
+            self.runs[$0].hasLeftDoubt && !self.runs[$0].isSettled && self.runs[$0].runbook == name
+        }
+        return places.first.map { self.runs[$0].run }.map { run in
+            .hold(
+                because: "run \(run) has left something in doubt; 'selfheal show \(run)' tells what there is to settle",
+                until: nil
+            )
+        }
     }
 
     /// The breaker: what has failed again and again will fail on the next node, too.
@@ -286,10 +313,11 @@ struct GuardRails {
         )
     }
 
-    private func verdict(on runbook: WatchedRunbook, after lately: [KnownRun]) -> Verdict {
-        let scope = runbook.scope
+    private func verdict(on runbook: WatchedRunbook, given: [String: Fact], after lately: [KnownRun]) -> Verdict {
+        let scope = runbook.company(given: given)
         let down = scope.count { self.health.health(of: $0) == .down }
-        let isPanic = down * 100 > scope.count * self.settings.panicThreshold
+        // One failure is no mass failure, however few there are.
+        let isPanic = down > 1 && down * 100 > scope.count * self.settings.panicThreshold
         let share =
             "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
         if isPanic, !runbook.plan.isForMassFailure {

@@ -15,6 +15,7 @@ struct Timetable: Hashable, Sendable {
         let trigger: PlanAlert
         let schedule: CronSchedule?
         let zone: ZoneRules?
+        /// By the machine's clock.
         var next: Instant?
         var missed: String?
     }
@@ -23,6 +24,8 @@ struct Timetable: Hashable, Sendable {
     private static let patience = Milliseconds.minutes(1)
 
     private var entries: [Entry]
+    /// How far the machine's clock is ahead of the moments that are handed in.
+    private var offset = Milliseconds.zero
 
     init(_ runbooks: [WatchedRunbook], zones: [String: ZoneRules]) {
         self.entries = runbooks.flatMap { runbook in
@@ -47,14 +50,23 @@ struct Timetable: Hashable, Sendable {
     /// The same for other runbooks; what is in both goes on.
     func adjusted(to runbooks: [WatchedRunbook], zones: [String: ZoneRules], at moment: Instant) -> Self {
         var table = Self(runbooks, zones: zones)
+        table.offset = self.offset
         for (index, entry) in table.entries.enumerated() {
             let old = self.entries.first {
                 $0.runbook == entry.runbook && $0.trigger == entry.trigger && $0.zone == entry.zone
             }
             table.entries[index] = old ?? entry
-            table.entries[index].next = old?.next ?? entry.next(after: moment)
+            table.entries[index].next = old?.next ?? entry.next(after: moment + self.offset)
         }
         return table
+    }
+
+    /// Times that a clock skips are missed; those that it shows again come again, and are known as alerts that were there before.
+    mutating func clockWasSet(ahead offset: Milliseconds, at moment: Instant) {
+        for index in self.entries.indices where offset < self.offset {
+            self.entries[index].next = self.entries[index].next(after: moment + offset)
+        }
+        self.offset = offset
     }
 
     var wakeAt: Instant? {
@@ -62,11 +74,12 @@ struct Timetable: Hashable, Sendable {
         for index in self.entries.indices {
             soonest.add(self.entries[index].next)
         }
-        return soonest.moment
+        return soonest.moment.map { Instant(milliseconds: $0.milliseconds - self.offset.count) }
     }
 
     /// What has come by now: a wish for each time that is acted upon, and a sentence for what was missed.
-    mutating func due(at moment: Instant) -> (wishes: [Wish], missed: [Missed]) {
+    mutating func due(at now: Instant) -> (wishes: [Wish], missed: [Missed]) {
+        let moment = now + self.offset
         var wishes: [Wish] = []
         var missed: [Missed] = []
         for (index, entry) in self.entries.enumerated() {
@@ -105,7 +118,7 @@ struct Timetable: Hashable, Sendable {
                 return ["'\(entry.trigger.text)' never comes: the time zone \(entry.trigger.timezone) cannot be read"]
             }
             let next = entry.next.map { next in
-                let left = next.elapsed(since: moment).rounded
+                let left = next.elapsed(since: moment + self.offset).rounded
                 return
                     "'\(entry.trigger.text)' (\(entry.trigger.timezone)) comes next at \(zone.text(next)), in \(left)"
             }

@@ -25,7 +25,9 @@ package enum WatchEvent: Hashable, Sendable {
     /// The run waits for a person to settle something, in words for people.
     case runDoubts(RunID, String, at: Instant)
     /// Without an outcome it stopped where it was, and a person has to look; of one that was cancelled or not needed it is said whether it had acted.
-    case runEnded(RunID, RunOutcome?, hasActed: Bool = false, at: Instant)
+    case runEnded(RunID, RunOutcome?, hasActed: Bool = false, hasLeftDoubt: Bool = false, at: Instant)
+    /// People have settled all that a run had left in doubt when it ended.
+    case runSettled(RunID, at: Instant)
     /// A person wants a run of a runbook; *anyway* means beside another that has not ended.
     case asked(RunID, runbook: String, by: PersonName, isAnyway: Bool, locks: [String] = [], at: Instant)
     /// How much the cluster has to do.
@@ -38,7 +40,8 @@ package enum WatchEvent: Hashable, Sendable {
         case .began(let at), .clockReached(let at), .looked(_, _, let at), .alerted(_, let at),
             .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at), .runWaits(_, _, let at),
             .runDoubts(_, _, let at),
-            .runEnded(_, _, _, let at), .clockWasSet(_, let at), .asked(_, _, _, _, _, let at), .froze(_, let at),
+            .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
+            .asked(_, _, _, _, _, let at), .froze(_, let at),
             .thawed(_, let at):
             at
         case .loadRead(let reading): reading.at
@@ -202,6 +205,11 @@ package struct KnownRun: Hashable, Sendable {
     package var isWaiting = false
     /// Whether it has changed something although it was cancelled or not needed.
     package var hasActed = false
+    /// Whether it has ended with something in doubt, and whether people have settled that since.
+    package var hasLeftDoubt = false
+    var isSettled = false
+    /// What it was given, for as long as people are asked whether it may begin.
+    package var parameters: [String: Fact] = [:]
     /// What it is about, for a runbook that an alert started: what the runbook got from the alert.
     package var subject: String?
     /// The subject of the alert that it answers.

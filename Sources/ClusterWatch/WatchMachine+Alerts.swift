@@ -53,7 +53,7 @@ extension WatchMachine {
                 self.effects.append(.answer([accepted.number], text))
                 continue
             }
-            let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger)
+            let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook.plan)
             self.alerts.append(waiting)
             if let unless = trigger.unless, let end = waiting.patientUntil, end > self.now {
                 let rest = end.elapsed(since: self.now).rounded
@@ -174,7 +174,7 @@ extension WatchMachine {
         var taken = busy
         var place = 0
         while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
-            let cause = GuardRails.Cause(waiting.trigger, subject: waiting.concern)
+            let cause = GuardRails.Cause(waiting)
             let verdict =
                 self.holdForFlaps(waiting)
                 ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
@@ -282,7 +282,7 @@ extension WatchMachine {
         }
         do throws(WatchedRunbook.MissingLabel) {
             let parameters = try runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
-            guard self.launch(runbook, parameters, about: waiting.concern, for: waiting, asking: because, reason) else {
+            guard self.launch(runbook, parameters, for: .alert(waiting), asking: because, reason) else {
                 self.effects.append(.answer([waiting.accepted.number], "people must agree, and there is nobody to ask"))
                 return false
             }

@@ -23,6 +23,10 @@ extension WatchMachine {
         triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
+        triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
+        if let condition = beginning?.condition {
+            self.tended[Failure(start: start, condition: condition)] = run
+        }
         self.remember(triggered)
     }
 
@@ -73,7 +77,7 @@ extension WatchMachine {
             return "the daemon is taking its first look at the cluster"
         }
         self.update(run) { ($0.isWaiting, $0.placeKeptUntil) = (true, nil) }
-        if let obstacle = self.guardRails.obstacle(to: runbook, at: self.now) {
+        if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
             return obstacle
         }
         if case .hold(let why, _, _)? = self.guardRails.holdForPlace(at: self.now, isApproved: true) {
@@ -93,16 +97,17 @@ extension WatchMachine {
         GuardRails.blindness(self.health, of: self.schedule.nodes.count)
     }
 
-    /// A run that began in an earlier life for the same condition, which has held ever since as far as anybody saw.
+    /// A run that began for the same condition, in this life or an earlier one, which has held ever since as far as anybody saw.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
-        self.runs.first { run in
-            guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
-                return false
-            }
-            return run.isTakenUp
-                ? run.ended.map { firing.since <= $0 } ?? true
-                : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.inheritedAt
-        }?.run
+        self.tended[Failure(firing, of: runbook)]
+            ?? self.runs.first { run in
+                guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
+                    return false
+                }
+                return run.isTakenUp
+                    ? run.ended.map { firing.since <= $0 } ?? true
+                    : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.inheritedAt
+            }?.run
     }
 
     mutating func startFailed(_ start: Start, _ reason: String) {
@@ -120,12 +125,11 @@ extension WatchMachine {
         }
     }
 
-    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?, hasActed: Bool) {
+    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?) {
         let now = self.now
         self.update(run) { triggered in
             triggered.ended = now
             triggered.outcome = outcome
-            triggered.hasActed = hasActed
         }
         self.offerPlace()
         guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
@@ -187,7 +191,7 @@ extension WatchMachine {
             // What came after the run was none of its business.
             guard let runbook = self.runbooks.first(where: { $0.name == name }),
                 let holding = runbook.holding.first(where: { $0.subject == start.subject }),
-                holding.since <= after.ended
+                holding.since <= after.ended || self.tended[Failure(holding, of: name)] == after.run
             else {
                 continue
             }
@@ -208,5 +212,11 @@ extension WatchMachine {
             self.decisions[name] = decision
             self.history.add(decision)
         }
+    }
+}
+
+extension WatchMachine.Failure {
+    init(_ firing: WatchedRunbook.Firing, of runbook: String) {
+        self.init(start: .init(runbook: runbook, subject: firing.subject), condition: firing.trigger.condition.text)
     }
 }

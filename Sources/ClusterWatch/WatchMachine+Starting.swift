@@ -27,6 +27,7 @@ extension WatchMachine {
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
+            self.tended[Failure(firing, of: runbook.name)] = run
             self.planToSeeWhetherItHelped(run)
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)
@@ -41,8 +42,8 @@ extension WatchMachine {
     ) {
         let parameters = runbook.parameters.merging(firing.parameters) { $1 }
         switch verdict {
-        case .start: _ = self.launch(runbook, parameters, about: firing.subject, asking: nil, reason)
-        case .ask(let why): _ = self.launch(runbook, parameters, about: firing.subject, asking: why, reason)
+        case .start: _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, reason)
+        case .ask(let why): _ = self.launch(runbook, parameters, for: .condition(firing), asking: why, reason)
         case .observe:
             self.decide(
                 runbook.decision(
@@ -62,15 +63,24 @@ extension WatchMachine {
         }
     }
 
+    enum Asker {
+        case condition(WatchedRunbook.Firing)
+        case alert(AlertQueue.Waiting)
+    }
+
     /// Asks for a start, unless people must agree first and there is nobody to ask.
     mutating func launch(
         _ runbook: WatchedRunbook,
         _ parameters: [String: Fact],
-        about subject: String?,
-        for waiting: AlertQueue.Waiting? = nil,
+        for asker: Asker,
         asking why: String?,
         _ reason: String
     ) -> Bool {
+        let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
+            switch asker {
+            case .condition(let firing): (firing.subject, nil, firing.trigger.condition.text)
+            case .alert(let waiting): (waiting.concern, waiting, nil)
+            }
         var plan = runbook.plan
         if let why {
             guard !self.settings.askFrom.isEmpty else {
@@ -90,6 +100,8 @@ extension WatchMachine {
         }
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
             alert: waiting?.accepted.alert,
+            condition: condition,
+            parameters: parameters,
             locks: runbook.plan.locks.map(\.name),
             isAsked: why != nil
         )

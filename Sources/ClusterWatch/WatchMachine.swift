@@ -48,6 +48,8 @@ package struct WatchMachine: Hashable, Sendable {
     var alertHoldUntil: [String: Instant] = [:]
     /// Starts that were asked for and not answered.
     var starting: [Start: Beginning] = [:]
+    /// The runs that were started for failures whose end nobody has seen: neither a silence nor a changed file makes another failure of one.
+    var tended: [Failure: RunID] = [:]
     /// When to look whether a run that ended has helped.
     var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
@@ -77,8 +79,17 @@ package struct WatchMachine: Hashable, Sendable {
     struct Beginning: Hashable, Sendable {
         /// The alert that it answers; nothing when a condition asked for it.
         let alert: Alert?
+        /// The condition that asked for it otherwise.
+        let condition: String?
+        let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
+    }
+
+    /// A condition that holds of a subject.
+    struct Failure: Hashable, Sendable {
+        let start: Start
+        let condition: String
     }
 
     struct Stray: Hashable, Sendable {
@@ -284,7 +295,10 @@ package struct WatchMachine: Hashable, Sendable {
             }
             self.offerPlace()
         case .runDoubts(let run, let message, _): self.tellOfDoubt(run, message)
-        case .runEnded(let run, let outcome, let hasActed, _): self.runEnded(run, outcome, hasActed: hasActed)
+        case .runEnded(let run, let outcome, let hasActed, let hasLeftDoubt, _):
+            self.update(run) { ($0.hasActed, $0.hasLeftDoubt) = (hasActed, hasLeftDoubt) }
+            self.runEnded(run, outcome)
+        case .runSettled(let run, _): self.update(run) { $0.isSettled = true }
         case .asked(let run, let runbook, let person, let isAnyway, let locks, _):
             self.asked(for: run, of: runbook, by: person, isAnyway: isAnyway, locking: locks)
         case .loadRead(let reading): self.load = reading
@@ -326,14 +340,21 @@ package struct WatchMachine: Hashable, Sendable {
         self.sayThatWeLive()
     }
 
+    /// Until when every time of a `cron:` was handled, by the machine's clock.
+    package var timesHandled: Instant {
+        self.now + self.clockOffset
+    }
+
     private mutating func clockWasSet(ahead offset: Milliseconds) {
         let jump = offset.count - self.clockOffset.count
         self.clockOffset = offset
+        self.timetable.clockWasSet(ahead: offset, at: self.now)
+        self.keepTime()
         self.tell(
             .warning,
             nil,
-            "The machine's clock was set \(jump < 0 ? "back" : "ahead") by \(Milliseconds(abs(jump)).rounded). Maintenance windows and signatures go by "
-                + "the new time; 'cron' and the times in log and journal go by the old one until the daemon is restarted."
+            "The machine's clock was set \(jump < 0 ? "back" : "ahead") by \(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures go by "
+                + "the new time; the times in log and journal go by the old one until the daemon is restarted."
         )
     }
 
@@ -432,6 +453,12 @@ package struct WatchMachine: Hashable, Sendable {
 
     /// A run whose condition does not hold any more is told so, once; it goes on, since its own looks say whether it must.
     private mutating func tellWhatIsOver() {
+        for failure in self.tended.keys {
+            let runbook = self.runbooks.indices.first { self.runbooks[$0].name == failure.start.runbook }
+            if runbook.map({ self.runbooks[$0].isOver(failure.condition, of: failure.start.subject) }) ?? true {
+                self.tended[failure] = nil
+            }
+        }
         for index in self.runs.indices
         where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
             let run = self.runs[index]

@@ -34,6 +34,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let leastSilence: Milliseconds
     /// The nodes that the runbook is about.
     let scope: Set<NodeName>
+    private let company: Company
 
     /// Takes a value for every parameter that no trigger gives.
     package init(plan: Plan, parameters: [String: Fact], inventory: Inventory, settings: WatchSettings) {
@@ -53,6 +54,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.callOffs = CallOffs(of: plan, watch)
         self.findings = Array(repeating: .quiet, count: self.watches.count)
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
+        self.company = Company(of: plan, parameters: parameters, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
         self.leastSilence = staleAfter
     }
@@ -71,6 +73,11 @@ package struct WatchedRunbook: Hashable, Sendable {
 
     package var plan: Plan {
         self.pinned.plan
+    }
+
+    /// The nodes among which the panic threshold is counted, for a run that is given these values.
+    func company(given: [String: Fact]) -> Set<NodeName> {
+        self.company.nodes(of: self.plan, parameters: self.parameters.merging(given) { $1 })
     }
 
     /// The trigger of the runbook that an alert fits, if one does.
@@ -145,8 +152,8 @@ package struct WatchedRunbook: Hashable, Sendable {
         for (index, watch) in self.watches.enumerated() {
             let count = self.comings[index]
             let known = ConditionMemory(
-                since: watch.legacy?.since,
-                parameters: watch.legacy.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
+                since: watch.holding?.since,
+                parameters: watch.holding.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
                 comings: count.moments,
                 enough: count.enough,
                 calledOff: self.calledOff[index]
@@ -327,16 +334,26 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.watches.indices.compactMap(self.firing)
     }
 
+    /// Whether it is known that a condition does not hold of the subject, or the runbook has none like it any more.
+    func isOver(_ condition: String, of subject: String?) -> Bool {
+        self.watches.indices.allSatisfy { place in
+            self.watches[place].trigger.condition.text != condition || self.isOver(place, of: subject)
+        }
+    }
+
+    private func isOver(_ place: Int, of subject: String?) -> Bool {
+        switch self.findings[place] {
+        case .quiet: self.judgedAt != nil
+        case .unknown: false
+        case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
+        }
+    }
+
     /// In words what is over, if it is known that no condition holds of the subject; nothing while one does or it cannot be told.
     func end(of subject: String?) -> String? {
-        let isOver = self.findings.indices.allSatisfy { place in
-            switch self.findings[place] {
-            case .quiet: true
-            case .unknown: false
-            case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
-            }
-        }
-        guard isOver, self.judgedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
+        guard self.findings.indices.allSatisfy({ self.isOver($0, of: subject) }),
+            let condition = self.watches.first?.trigger.condition.text
+        else {
             return nil
         }
         return "\(subject == nil ? "'\(condition)'" : "what it was started for") does not hold any more"

@@ -86,7 +86,7 @@ package struct TriggerWatch: Hashable, Sendable {
     package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
 
     /// What the next watch is to go on with: also what this one has inherited, and had no time to see for itself.
-    package var legacy: (since: Instant, parameters: [String: Fact])? {
+    package var holding: (since: Instant, parameters: [String: Fact])? {
         let span = self.span ?? self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
         return span.map { ($0.since, $0.parameters) }
     }

@@ -36,14 +36,39 @@ final class Pulse: Sendable {
         var hadSeenAll = false
     }
 
+    /// Far longer than the first looks take when they are hurried.
+    private static let firstLooksPatience = Duration.seconds(60)
+
     private let reading = Mutex(Reading())
+    private let firstLooks = Latch()
 
     var now: Reading {
         self.reading.withLock { $0 }
     }
 
     func update(_ body: (inout Reading) -> Void) {
-        self.reading.withLock { body(&$0) }
+        let haveFirstLooksEnded = self.reading.withLock { reading in
+            let hadSeenAll = reading.hadSeenAll
+            body(&reading)
+            return reading.hadSeenAll && !hadSeenAll
+        }
+        if haveFirstLooksEnded {
+            self.firstLooks.open()
+        }
+    }
+
+    /// Sees to it that nobody waits for the first looks for ever.
+    func boundFirstLooks() async {
+        try? await Task.sleep(for: Self.firstLooksPatience, clock: .continuous)
+        self.firstLooks.open()
+    }
+
+    /// Why our own connection is suspect, if it is; right after a start that takes the first looks to know.
+    func blindness() async -> String? {
+        await self.firstLooks.wait()
+        return self.reading.withLock { reading in
+            reading.hadSeenAll ? reading.blindness : "not every node has been looked at since the daemon began"
+        }
     }
 
     /// Makes room for an alert for each of these runbooks, if there is room.
@@ -78,18 +103,5 @@ extension Pulse.Reading {
             return "no look at a node has come to an end for \(unseen.rounded)"
         }
         return nil
-    }
-}
-
-extension Pulse {
-    /// Far longer than the first looks take when they are hurried, in pauses of a twentieth of a second.
-    private static let pauseLimit = 1_200
-
-    /// Why our own connection is suspect, if it is; right after a start that takes the first looks to know.
-    func blindness() async -> String? {
-        for _ in 0..<Self.pauseLimit where !self.now.hadSeenAll {
-            try? await Task.sleep(for: .milliseconds(50), clock: .continuous)
-        }
-        return self.now.hadSeenAll ? self.now.blindness : "not every node has been looked at since the daemon began"
     }
 }

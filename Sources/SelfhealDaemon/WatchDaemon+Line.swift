@@ -36,6 +36,7 @@ extension WatchDaemon {
                     let event = freeze.map { WatchEvent.froze($0, at: clock.now) } ?? .thawed(by: person, at: clock.now)
                     inbox.yield(.event(event))
                 },
+                settled: { inbox.yield(.event(.runSettled($0, at: clock.now))) },
                 watches: { [current = self.current] plan in current.watched.contains { $0.plan.digest == plan.digest }
                 },
                 nextRun: self.surroundings.nextRun,

@@ -121,9 +121,10 @@ extension WatchDaemon {
 
     private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
         let hasActed = await self.engine.hasActed(run, ending: outcome)
+        let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome)
         self.log(.warning, "run_ended", "run \(run) ended \(outcome.rawValue)", self.about(run.text))
-        self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, at: self.now)))
+        self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, hasLeftDoubt: hasLeftDoubt, at: self.now)))
     }
 
     private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {

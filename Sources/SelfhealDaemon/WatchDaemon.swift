@@ -177,6 +177,7 @@ package struct WatchDaemon: Sendable {
                 work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
             }
             work.addTask { await self.beat() }
+            work.addTask { await self.pulse.boundFirstLooks() }
             work.addTask { await self.tidyUp() }
             work.addTask { await self.readLoad() }
             work.addTask { await self.engine.prepareLocalCommands() }
@@ -347,7 +348,7 @@ package struct WatchDaemon: Sendable {
             reading.blindness = machine.blindness
             reading.hasSeenAll = machine.hasSeenAll
             reading.hadSeenAll = reading.hadSeenAll || machine.hasSeenAll
-            reading.timesHandled = machine.now
+            reading.timesHandled = machine.timesHandled
             reading.lastRound = machine.lastRound
             switch event {
             case .alerted(let alerts, _): reading.arriving -= alerts.count

@@ -66,7 +66,9 @@ extension Engine {
                 continue
             }
             let oldest = waiting.filter { $0.runbook == plan.runbook }.map(\.at).min() ?? self.clock.now
-            let since = oldest.milliseconds - span.count
+            // A count begins anew each time that it is full, and where that was shows only from the beginning.
+            let isCounted = plan.alerts?.contains { $0.times != nil } ?? false
+            let since = isCounted ? 0 : oldest.milliseconds - span.count
             let answered = try await self.store.answeredAlerts(of: plan.runbook, since: since)
             counted += answered.compactMap(AcceptedAlert.init)
         }
@@ -76,10 +78,10 @@ extension Engine {
     /// What the alerts were about that runs answer, by the run: the alert itself, and what these plans make of it.
     func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, concern: String?)] {
         try await self.store.alertsOfRuns().mapValues { row in
-            let alert = Alert(stored: row)
-            let plan = plans.first { $0.runbook == row.runbook }
-            let trigger = alert.flatMap { alert in plan?.alerts?.first { alert.fits($0) } }
-            return (row.subject, trigger.flatMap { alert?.concern(for: $0) })
+            guard let alert = Alert(stored: row), let plan = plans.first(where: { $0.runbook == row.runbook }) else {
+                return (row.subject, nil)
+            }
+            return (row.subject, plan.alerts?.first(where: alert.fits).flatMap { alert.concern(for: $0, of: plan) })
         }
     }
 

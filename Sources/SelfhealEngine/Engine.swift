@@ -44,6 +44,7 @@ package final class Engine: Sendable {
     private let transfer: CurlTransfer
     let supervisor: LocalSupervisor
     let locks: LockKeeper
+    let freezes: FreezeKeeper
     /// What all runs together have changed, and are taking down.
     let ledger = TouchLedger()
     private let absences = Absences()
@@ -52,8 +53,6 @@ package final class Engine: Sendable {
     private let state = Mutex(State())
     /// The watch, where this engine has one.
     let watch: Mutex<AttachedWatch?> = Mutex(nil)
-    /// A freeze that began while this engine works, for whoever cannot wait for the store: a command may be held up by its connection until then.
-    let lateFreeze: Mutex<Freeze?> = Mutex(nil)
     /// The log, where this engine keeps one.
     let log: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
@@ -103,6 +102,7 @@ package final class Engine: Sendable {
             throw EngineError("\(error)")
         }
         self.locks = LockKeeper(store: self.store) { SystemWallClock().now }
+        self.freezes = FreezeKeeper(store: self.store)
         self.transfer = CurlTransfer()
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
         self.settings = Mutex(try Settings(configuration, over: self.transfer))
@@ -311,28 +311,10 @@ package final class Engine: Sendable {
             localFolder: self.receiptFolder,
             supervisor: self.supervisor,
             memory: memory,
-            objection: { act in act.effectClass.changesTheWorld ? self.lateFreeze.withLock { $0?.refusal } : nil }
+            // A command may be held up by its connection until after a freeze.
+            objection: { act in act.effectClass.changesTheWorld ? self.freezes.known?.refusal : nil }
         )
-        let past = isFresh ? [] : try await self.store.events(of: run)
-        let watch = self.configuration.watch
-        let limits = binding.isUnattended ? watch.touch.unattended : watch.touch
-        try await self.completeLedger(for: limits)
-        let touched = TouchedTargets(limits, of: binding, history: past, ledger: self.ledger)
-        let margins = Margins(
-            probes: self.probes,
-            inventory: binding.inventory,
-            absences: self.absences,
-            partitionsKept: { [eyes = self.eyes] in await eyes.partitionsKept(by: $0, in: binding.inventory) },
-            panicThreshold: binding.isUnattended ? watch.panicThreshold : nil,
-            timeout: watch.timeout
-        )
-        let standstill = Standstill(
-            store: self.store,
-            isHalfWay: !binding.changes(in: past).isEmpty,
-            blindness: binding.isUnattended ? self.watch.withLock { $0?.blindness } : nil
-        )
-        // Margins take seconds to ask about; a freeze is read after them, when nothing else stands between the act and the world.
-        let safeguards: [any Safeguard] = [margins, touched, standstill]
+        let safeguards = try await self.safeguards(for: binding, after: isFresh ? [] : self.store.events(of: run))
         let driver = RunDriver(
             binding: binding,
             world: RunDriver.World(
@@ -358,6 +340,34 @@ package final class Engine: Sendable {
         try await self.locks.giveBack(binding.plan.locks, of: run)
         await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepPatience)
         return outcome
+    }
+
+    /// What each act of a run passes, in this order: margins take seconds to ask about, and a freeze is read when nothing else stands in the way.
+    private func safeguards(for binding: RunBinding, after history: [RunEvent]) async throws -> [any Safeguard] {
+        let isUnattended = binding.isUnattended
+        let limits: @Sendable () -> TouchLimits = {
+            let touch = self.configuration.watch.touch
+            return isUnattended ? touch.unattended : touch
+        }
+        try await self.completeLedger(for: limits())
+        let watch = self.configuration.watch
+        let changes = binding.changes(in: history)
+        return [
+            Margins(
+                probes: self.probes,
+                inventory: binding.inventory,
+                absences: self.absences,
+                partitionsKept: { [eyes = self.eyes] in await eyes.partitionsKept(by: $0, in: binding.inventory) },
+                panicThreshold: isUnattended ? watch.panicThreshold : nil,
+                timeout: watch.timeout
+            ),
+            TouchedTargets(limits(), in: binding.inventory, after: changes, ledger: self.ledger),
+            Standstill(
+                freezes: self.freezes,
+                isHalfWay: !changes.isEmpty,
+                blindness: isUnattended ? self.watch.withLock { $0?.blindness } : nil
+            ),
+        ]
     }
 
     /// The runs that have not ended, oldest first.
@@ -403,6 +413,9 @@ package final class Engine: Sendable {
                 } catch let error as StoreError where error.isSequenceConflict {
                     // The run was taken up just now, and can be spoken to again.
                     answer = try await self.desk.answer(request, from: peer.userName, about: self.reach(run))
+                }
+                if case .settle = request, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
+                    self.watch.withLock { $0 }?.settled(run)
                 }
             }
         } catch {

@@ -4,7 +4,7 @@
 package import ClusterWatch
 package import RunCore
 import RunExecutor
-package import RunJournal
+import RunJournal
 package import RunPlan
 import RunPorts
 package import RunVocabulary
@@ -33,6 +33,8 @@ package struct AttachedWatch: Sendable {
     let blindness: @Sendable () async -> String?
     /// Hears of a freeze, or of its end, once that is durable.
     let changed: @Sendable (Freeze?, PersonName) -> Void
+    /// Hears that a run which has ended has nothing in doubt any more.
+    let settled: @Sendable (RunID) -> Void
     /// Whether this very plan is one that may start by itself.
     let watches: @Sendable (Plan) -> Bool
     let nextRun: @Sendable () -> RunID
@@ -44,6 +46,7 @@ package struct AttachedWatch: Sendable {
         admit: @escaping @Sendable (RunID) async -> String?,
         blindness: @escaping @Sendable () async -> String?,
         changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
+        settled: @escaping @Sendable (RunID) -> Void,
         watches: @escaping @Sendable (Plan) -> Bool,
         nextRun: @escaping @Sendable () -> RunID,
         carryOut: @escaping @Sendable (HandedRun) -> Bool
@@ -52,29 +55,17 @@ package struct AttachedWatch: Sendable {
         self.admit = admit
         self.blindness = blindness
         self.changed = changed
+        self.settled = settled
         self.watches = watches
         self.nextRun = nextRun
         self.carryOut = carryOut
     }
 }
 
-/// Keeps a freeze in the store, where it outlives every engine and is read before each act.
-package struct FreezeDesk: Sendable {
-    private static let key = "freeze"
-
-    let store: RunStore
+/// Answers those who freeze and unfreeze.
+struct FreezeDesk: Sendable {
+    let keeper: FreezeKeeper
     let desk: OperatorDesk
-
-    package static func freeze(in store: RunStore) async throws -> Freeze? {
-        guard let text = try await store.setting(self.key), !text.isEmpty else {
-            return nil
-        }
-        return try JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))
-    }
-
-    static func keep(_ freeze: Freeze, in store: RunStore) async throws {
-        try await store.setSetting(self.key, to: JSONEncoding.encode(freeze).text)
-    }
 
     /// - Returns: the answer; the person and what holds from now on are told to `changed` once they are durable.
     func answer(
@@ -87,14 +78,14 @@ package struct FreezeDesk: Sendable {
         case .failure(let refusal): return .refused(refusal.text)
         case .success(let name): person = name
         }
-        let current = try await Self.freeze(in: self.store)
+        let current = try await self.keeper.current()
         switch request {
         case .freeze(let because):
             if let current {
                 return .refused("it is \(current.text) already; 'selfheal unfreeze' lifts it")
             }
             let freeze = Freeze(by: person, because: because, since: SystemWallClock().now)
-            try await Self.keep(freeze, in: self.store)
+            try await self.keeper.keep(freeze)
             changed(freeze, person)
             return .done(
                 "frozen: nothing is started and nothing that changes the world is sent until 'selfheal unfreeze'"
@@ -103,7 +94,7 @@ package struct FreezeDesk: Sendable {
             guard let current else {
                 return .refused("nothing is frozen")
             }
-            try await self.store.setSetting(Self.key, to: "")
+            try await self.keeper.keep(nil)
             changed(nil, person)
             return .done("not frozen any more; it was \(current.text)")
         case .why: return .refused(WatchRequest.nobodyWatches)
@@ -114,7 +105,7 @@ package struct FreezeDesk: Sendable {
 extension Engine {
     /// The freeze that holds, if one does.
     package func freeze() async throws -> Freeze? {
-        try await FreezeDesk.freeze(in: self.store)
+        try await self.freezes.current()
     }
 
     /// Runs that triggers and people started, the newest first, as far back as the store lists; the plans tell what those are about that answer alerts.
@@ -134,9 +125,14 @@ extension Engine {
                 run.subject = alerts[summary.id]?.concern
                 run.alert = alerts[summary.id]?.subject
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
-                if run.isForCondition, let given = try? JSON(parsing: summary.parameters) {
+                let given = (try? JSON(parsing: summary.parameters)) ?? .null
+                if run.isForCondition {
                     run.subject = plans.first { $0.runbook == summary.runbook }?.concern { given[$0]?.stringValue }
                 }
+                for member in isOver ? [] : given.members ?? [] {
+                    run.parameters[member.name] = member.value.stringValue.map(Fact.string)
+                }
+                run.hasLeftDoubt = summary.state == RunState.endedInDoubt.rawValue
                 run.locks = summary.locks
                 run.isTakenUp = !isOver
                 run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
@@ -253,10 +249,7 @@ extension Engine {
             }
             return .done(text)
         }
-        let desk = FreezeDesk(store: self.store, desk: self.desk)
-        return try await desk.answer(request, from: unixUser) { freeze, person in
-            self.lateFreeze.withLock { $0 = freeze }
-            watch?.changed(freeze, person)
-        }
+        let desk = FreezeDesk(keeper: self.freezes, desk: self.desk)
+        return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
     }
 }

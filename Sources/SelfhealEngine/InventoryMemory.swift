@@ -6,7 +6,6 @@ import RunJournal
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
-import Synchronization
 import WorldAdapters
 
 /// Remembers which nodes the configuration had, because one that has lost many of them is more often a mistake than a decision.
@@ -34,8 +33,7 @@ extension Engine {
             let reason = old.map { "\($0.because); besides, \(loss.text)" } ?? loss.text
             let new = Freeze(by: old?.by ?? Self.watchName, because: reason, since: old?.since ?? self.clock.now)
             // First, so that an end in between loses nothing but the reason.
-            try await FreezeDesk.keep(new, in: self.store)
-            self.lateFreeze.withLock { $0 = new }
+            try await self.freezes.keep(new)
             freeze = new
         }
         try await self.store.setSetting(Self.nodesKey, to: JSON.array(now.map { .string($0) }).text)

@@ -53,6 +53,12 @@ extension Engine {
         return left
     }
 
+    /// Whether a run has ended with something in doubt that nobody has settled; what cannot be read is found when the next one is to begin.
+    package func hasLeftDoubt(_ run: RunID) async -> Bool {
+        let runs = try? await self.store.runs(.inState(RunState.endedInDoubt.rawValue))
+        return runs?.contains { $0.id == run.text } ?? false
+    }
+
     /// What a run left in doubt, if it has ended and did.
     package func doubts(leftBy run: RunID) async throws -> LeftInDoubt? {
         let machine = try await StoredRun(id: run, store: self.store).machine()

@@ -45,8 +45,11 @@ package struct OperatorLine: Sendable {
         }
         do {
             let store = try RunStore.open(folder: self.configuration.storeFolder, mode: .engine)
-            let desk = OperatorDesk(configuration: self.configuration)
-            let answer = try await FreezeDesk(store: store, desk: desk).answer(request, from: UnixUser.current)
+            let desk = FreezeDesk(
+                keeper: FreezeKeeper(store: store),
+                desk: OperatorDesk(configuration: self.configuration)
+            )
+            let answer = try await desk.answer(request, from: UnixUser.current)
             await store.close()
             return answer
         } catch {

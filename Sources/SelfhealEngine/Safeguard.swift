@@ -107,15 +107,18 @@ extension Act.Request {
     }
 }
 
+/// An act that may have changed the world, and when it began.
+typealias BegunChange = (act: Act, at: Instant)
+
 extension RunBinding {
     /// The acts of a journal that may have changed the world, in the order in which they began.
-    func changes(in history: [RunEvent]) -> [(act: Act, at: Instant)] {
+    func changes(in history: [RunEvent]) -> [BegunChange] {
         guard !history.isEmpty else {
             return []
         }
         var machine = RunMachine(binding: self)
         var decided: [EffectID: Act] = [:]
-        var begun: [(act: Act, at: Instant)] = []
+        var begun: [BegunChange] = []
         var unsent: Set<EffectID> = []
         for event in history {
             switch event {

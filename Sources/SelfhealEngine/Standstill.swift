@@ -3,7 +3,6 @@
 
 import ClusterWatch
 import RunCore
-import RunJournal
 import RunVocabulary
 import Synchronization
 
@@ -11,13 +10,13 @@ import Synchronization
 ///
 /// What only reads is sent, and what runs already is not stopped.
 final class Standstill: Safeguard {
-    private let store: RunStore
+    private let freezes: FreezeKeeper
     /// Says why our own connection is suspect; nothing where people answer for the run.
     private let blindness: (@Sendable () async -> String?)?
     private let isHalfWay: Atomic<Bool>
 
-    init(store: RunStore, isHalfWay: Bool, blindness: (@Sendable () async -> String?)?) {
-        self.store = store
+    init(freezes: FreezeKeeper, isHalfWay: Bool, blindness: (@Sendable () async -> String?)?) {
+        self.freezes = freezes
         self.isHalfWay = Atomic(isHalfWay)
         self.blindness = blindness
     }
@@ -47,8 +46,7 @@ final class Standstill: Safeguard {
         // This may wait for the first looks, and so comes first.
         let blindness = await self.refusalWhileBlind(of: act.effectClass)
         do {
-            let freeze = try await FreezeDesk.freeze(in: self.store)
-            return freeze?.refusal ?? blindness
+            return try await self.freezes.current()?.refusal ?? blindness
         } catch {
             return "whether there is a freeze cannot be read: \(error)"
         }

@@ -15,7 +15,8 @@ import WorldAdapters
 ///
 /// They are counted again from the journal when a run is taken up, so that no restart gives it more.
 final class TouchedTargets: Safeguard {
-    private let limits: TouchLimits
+    /// As they are now: they may be changed while the run is under way.
+    private let limits: @Sendable () -> TouchLimits
     private let inventory: Inventory
     private let ledger: TouchLedger
     private let clock: any WallClock
@@ -23,27 +24,24 @@ final class TouchedTargets: Safeguard {
     private let touched: Mutex<[NodeName: Int]>
 
     init(
-        _ limits: TouchLimits,
-        of binding: RunBinding,
-        history: [RunEvent],
+        _ limits: @escaping @autoclosure @Sendable () -> TouchLimits,
+        in inventory: Inventory,
+        after changes: [BegunChange],
         ledger: TouchLedger = TouchLedger(),
         clock: any WallClock = SystemWallClock()
     ) {
         self.clock = clock
         self.limits = limits
-        self.inventory = binding.inventory
+        self.inventory = inventory
         self.ledger = ledger
-        let touches = Self.touches(of: binding, in: history)
+        let touches = Self.touches(by: changes, in: inventory)
         ledger.add(touches)
         self.touched = Mutex(touches.mapValues { _ in 1 })
     }
 
-    /// When each target was last changed by a run, from its journal.
-    static func touches(of binding: RunBinding, in history: [RunEvent]) -> [NodeName: Instant] {
-        let touches = binding.changes(in: history).compactMap { act, moment in
-            act.changedTarget(in: binding.inventory).map { ($0, moment) }
-        }
-        return Dictionary(touches) { $1 }
+    /// When each target was last changed.
+    static func touches(by changes: [BegunChange], in inventory: Inventory) -> [NodeName: Instant] {
+        Dictionary(changes.compactMap { act, moment in act.changedTarget(in: inventory).map { ($0, moment) } }) { $1 }
     }
 
     /// Sends an act unless it would change too much; an act of which nothing ran has changed nothing.
@@ -72,13 +70,14 @@ final class TouchedTargets: Safeguard {
 
     /// Takes a target in, or says why it must not be changed.
     func refusal(of target: NodeName, at moment: Instant) -> String? {
-        self.touched.withLock { touched in
+        let limits = self.limits()
+        return self.touched.withLock { touched in
             if touched[target] == nil,
-                let reason = self.limits.refusal(of: target, after: Set(touched.keys), in: self.inventory)
+                let reason = limits.refusal(of: target, after: Set(touched.keys), in: self.inventory)
             {
                 return reason
             }
-            if let reason = self.ledger.refusal(of: target, self.limits.together, in: self.inventory, at: moment) {
+            if let reason = self.ledger.refusal(of: target, limits.together, in: self.inventory, at: moment) {
                 return reason
             }
             touched[target, default: 0] += 1
@@ -149,8 +148,8 @@ extension Engine {
             let run = RunID(summary.id)
             do {
                 let binding = try await self.store.binding(of: run)
-                let history = try await self.store.events(of: run)
-                touches.merge(TouchedTargets.touches(of: binding, in: history)) { max($0, $1) }
+                let changes = binding.changes(in: try await self.store.events(of: run))
+                touches.merge(TouchedTargets.touches(by: changes, in: binding.inventory)) { max($0, $1) }
             } catch  where error.tellsOfDamage {
                 // One journal that nobody can read must not keep every other run from beginning.
             }

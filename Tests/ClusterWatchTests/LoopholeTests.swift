@@ -225,4 +225,85 @@ import Testing
         }
         #expect(watching.launches.count == 2 && watching.told.count { $0 == "in doubt" } == 1)
     }
+
+    @Test(arguments: [
+        "targets: { one: { nodes: ['${{ parameters.node }}'] } }", "targets: { one: { nodes: [n1] } }", "",
+    ])
+    func `the panic threshold counts all that are like the node that is named`(targets: String) throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { node: { type: string } }
+            \(targets)
+            triggers: [{ alert: Down, parameters: { node: instance } }]
+            autonomy: automatic
+            steps: [{ id: act, run: { local: true, command: [restart], effect: restarts } }]
+            """
+        )
+        let alone = Watching([plan], nodes: 5, alerts: [Self.alert(1)], down: ["n1"])
+        #expect(alone.launches.count == 1)
+        let many = Watching([plan], nodes: 5, alerts: [Self.alert(1)], down: ["n1", "n2", "n3"])
+        #expect(many.launches.isEmpty && many.decision()?.reason.contains("3 of its 5 nodes are down") == true)
+    }
+
+    @Test func `an alert waits while an earlier run has left a doubt`() throws {
+        var watching = Watching([try Self.plan()], alerts: [Self.alert(1)])
+        watching.send(.runEnded("run-1", .cancelled, hasLeftDoubt: true, at: watching.now))
+        watching.send(.alerted([Self.alert(2)], at: watching.now))
+        #expect(watching.launches.count == 1 && watching.decision()?.reason.contains("in doubt") == true)
+        watching.send(.runSettled("run-1", at: watching.now))
+        #expect(watching.launches.count == 2)
+    }
+
+    @Test func `a yes does not begin what only observes by now, or has failed again and again`() throws {
+        var watching = Watching([try Self.plan("approve")], settings: Watching.settings { $0.concurrentRuns = 9 })
+        watching.send(.alerted((1...4).map { Self.alert($0) }, at: watching.now))
+        var observing = watching
+        observing.reconfigure([try Self.plan("observe")])
+        var machine = observing.machine
+        #expect(machine.admit("run-4")?.contains("observe") == true)
+        for run in 1...3 {
+            watching.end(run, .failed)
+        }
+        machine = watching.machine
+        #expect(machine.admit("run-4")?.contains("in a row did not heal") == true)
+    }
+
+    @Test func `a label that is left out and its default are about the same`() throws {
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters: { node: { type: string, default: n1 } }
+            triggers: [{ alert: Down, parameters: { node: instance } }]
+            autonomy: automatic
+            steps: [{ id: tell, notify: { channels: [oncall], message: "${{ parameters.node }}" } }]
+            """
+        )
+        var bare = Self.alert(2)
+        bare.alert = Alert(kind: .alert, name: "Down", labels: ["alertname": "Down"], isFiring: true, began: "")
+        #expect(Watching([plan], alerts: [Self.alert(1), bare]).launches.count == 1)
+    }
+
+    // Goal: one failure is healed once, until somebody has seen it end.
+    @Test(arguments: ["silence", "edit", "node", "recovery"])
+    func `only an end that was seen makes another failure`(between: String) throws {
+        let settings = Watching.settings { ($0.cooldown, $0.startsBeforeAsking) = (.zero, 9) }
+        let down: [String: Fact] = ["serving": .bool(false)]
+        var watching = Watching([try Watching.plan()], settings: settings, down: ["n1"])
+        watching.wait(.minutes(1))
+        watching.end(1)
+        switch between {
+        case "silence": watching.answer(Watching.silence, from: "n1")
+        case "edit": watching.reconfigure([try Watching.plan(head: "# why\nmass_failure: true")], settings: settings)
+        case "node":
+            watching.answer(["serving": .bool(true)], from: "n4")
+            watching.reconfigure([try Watching.plan()], nodes: 4, settings: settings)
+        default: watching.answer(["serving": .bool(true)], from: "n1")
+        }
+        watching.wait(.minutes(1))
+        watching.answer(down, from: "n1")
+        watching.wait(.minutes(5))
+        #expect(watching.launches.count == (between == "recovery" ? 2 : 1))
+        #expect(watching.told.contains { $0.contains("still holds") } || between == "recovery")
+    }
 }

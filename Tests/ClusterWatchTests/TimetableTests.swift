@@ -205,4 +205,23 @@ import Testing
         watching.wait(.seconds(40))
         #expect(watching.notes == [.health("n2", .down, problem: reason)])
     }
+
+    @Test(arguments: [(90, 80), (-60, 230)] as [(Int64, Int64)])
+    func `a time comes by the machine's clock after that was set`(minutes: Int64, left: Int64) throws {
+        let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
+        var watching = Watching([plan], settings: Self.settings(), at: Self.minute(1_440 + 10))
+        watching.send(.clockWasSet(ahead: .minutes(minutes), at: watching.now))
+        watching.wait(.minutes(left - 1))
+        #expect(watching.launches.isEmpty)
+        watching.wait(.minutes(1))
+        #expect(watching.launches.count == 1)
+        #expect(watching.machine.timesHandled == Self.minute(1_440 + 180))
+    }
+
+    @Test func `a time that the machine's clock skips was missed`() throws {
+        let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
+        var watching = Watching([plan], settings: Self.settings(), at: Self.minute(10))
+        watching.send(.clockWasSet(ahead: .minutes(600), at: watching.now))
+        #expect(watching.launches.isEmpty && watching.machine.outlook(of: "tidy")?.contains("came 1 time") == true)
+    }
 }

@@ -95,19 +95,24 @@ import Testing
         role: String = "zookeeper"
     ) async throws -> CommandReport.Ending {
         let inventory = Self.members(count, role: role)
-        let commands = GuardedCommands(
-            base: Hand(),
-            safeguards: [
-                Margins(
-                    probes: Eyes(serving: serving),
-                    inventory: inventory,
-                    absences: Absences(),
-                    partitionsKept: { _ in nil }
-                )
-            ]
+        return try await self.send(effect, seeing: serving, in: inventory, threshold: nil)
+    }
+
+    private func send(
+        _ effect: String,
+        seeing serving: [NodeName: Bool],
+        in inventory: Inventory,
+        threshold: Int?
+    ) async throws -> CommandReport.Ending {
+        let margins = Margins(
+            probes: Eyes(serving: serving),
+            inventory: inventory,
+            absences: Absences(),
+            partitionsKept: { _ in nil },
+            panicThreshold: threshold
         )
-        let act = try Self.act(effect, on: inventory)
-        return await commands.run(act, on: inventory["zk1"]) { _ in }.ending
+        let commands = GuardedCommands(base: Hand(), safeguards: [margins])
+        return await commands.run(try Self.act(effect, on: inventory), on: inventory["zk1"]) { _ in }.ending
     }
 
     private static let done = CommandReport.Ending.exited(status: 0)
@@ -188,19 +193,7 @@ import Testing
         for index in inventory.nodes.indices {
             inventory.nodes[index].monitor = .tcp(port: "broker")
         }
-        let commands = GuardedCommands(
-            base: Hand(),
-            safeguards: [
-                Margins(
-                    probes: Eyes(serving: serving),
-                    inventory: inventory,
-                    absences: Absences(),
-                    partitionsKept: { _ in nil },
-                    panicThreshold: threshold
-                )
-            ]
-        )
-        return await commands.run(try Self.act(effect, on: inventory), on: inventory["zk1"]) { _ in }.ending
+        return try await self.send(effect, seeing: serving, in: inventory, threshold: threshold)
     }
 
     @Test func `what fell since the run began counts before each act`() async throws {

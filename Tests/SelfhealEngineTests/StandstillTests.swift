@@ -13,7 +13,7 @@ import Testing
     func `who cannot see may only mend what was begun`(isHalfWay: Bool, allowed: [EffectClass]) async throws {
         let folder = "/tmp/selfheal-standstill-\(UUID().uuidString)"
         let store = try RunStore.open(folder: folder, mode: .engine)
-        let standstill = Standstill(store: store, isHalfWay: isHalfWay) { "blind" }
+        let standstill = Standstill(freezes: FreezeKeeper(store: store), isHalfWay: isHalfWay) { "blind" }
         for effect in EffectClass.allCases.filter(\.changesTheWorld) {
             #expect(await (standstill.refusalWhileBlind(of: effect) == nil) == allowed.contains(effect))
         }

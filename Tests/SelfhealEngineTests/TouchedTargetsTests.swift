@@ -7,6 +7,7 @@ import RunPlan
 import RunPorts
 import RunTestSupport
 import RunVocabulary
+import Synchronization
 import Testing
 
 @testable import SelfhealEngine
@@ -68,7 +69,7 @@ import Testing
         at now: Instant = Instant(milliseconds: 1_000)
     ) async throws -> (sent: [NodeName], refused: [String], events: [RunEvent]) {
         let recorder = Recorder()
-        let touched = TouchedTargets(limits, of: binding, history: [], ledger: ledger, clock: ManualClock(now))
+        let touched = TouchedTargets(limits, in: binding.inventory, after: [], ledger: ledger, clock: ManualClock(now))
         let commands = GuardedCommands(base: recorder, safeguards: [touched])
         var machine = RunMachine(binding: binding)
         var (events, refused, sent): ([RunEvent], [String], Int) = ([.started(at: now)], [], 0)
@@ -116,7 +117,11 @@ import Testing
         let binding = try Self.binding()
         let driven = try await self.drive(binding, TouchLimits(perRun: 3), stoppingAfter: 2)
         #expect(driven.sent == ["n1", "n2"])
-        let touched = TouchedTargets(TouchLimits(perRun: 3), of: binding, history: driven.events)
+        let touched = TouchedTargets(
+            TouchLimits(perRun: 3),
+            in: binding.inventory,
+            after: binding.changes(in: driven.events)
+        )
         #expect(touched.refusal(of: "n1", at: Instant(milliseconds: 2_000)) == nil)
         #expect(touched.refusal(of: "n3", at: Instant(milliseconds: 2_000)) == nil)
         #expect(
@@ -126,8 +131,18 @@ import Testing
         #expect(touched.refusal(of: "n2", at: Instant(milliseconds: 2_000)) == nil)
     }
 
+    @Test func `a limit that is changed holds for a run that is under way`() throws {
+        let most = Atomic(1)
+        let inventory = try Self.binding().inventory
+        let touched = TouchedTargets(TouchLimits(perRun: most.load(ordering: .relaxed)), in: inventory, after: [])
+        let moment = Instant(milliseconds: 1_000)
+        #expect(touched.refusal(of: "n1", at: moment) == nil && touched.refusal(of: "n2", at: moment) != nil)
+        most.store(2, ordering: .relaxed)
+        #expect(touched.refusal(of: "n2", at: moment) == nil && touched.refusal(of: "n3", at: moment) != nil)
+    }
+
     @Test func `what was not sent has changed nothing`() async throws {
-        let touched = TouchedTargets(TouchLimits(perRun: 1), of: try Self.binding(), history: [])
+        let touched = TouchedTargets(TouchLimits(perRun: 1), in: try Self.binding().inventory, after: [])
         var machine = RunMachine(binding: try Self.binding())
         let effects = try machine.handle(.started(at: Instant(milliseconds: 1_000)))
         guard case .act(let act)? = effects.first(where: { if case .act = $0 { true } else { false } }) else {
@@ -163,7 +178,7 @@ import Testing
         var binding = try Self.binding()
         binding.plan = plan
         let now = Instant(milliseconds: 1_000)
-        let touched = TouchedTargets(TouchLimits(perRun: 2), of: binding, history: [], clock: ManualClock(now))
+        let touched = TouchedTargets(TouchLimits(perRun: 2), in: binding.inventory, after: [], clock: ManualClock(now))
         let requests = GuardedRequests(base: Answerer(), safeguards: [touched])
         var machine = RunMachine(binding: binding)
         var events: [RunEvent] = [.started(at: now)]
@@ -183,7 +198,9 @@ import Testing
             ]
         )
         #expect(answers.last == .notSent(reason: reason))
-        #expect(TouchedTargets.touches(of: binding, in: events) == ["n1": now, "::1": now])
+        #expect(
+            TouchedTargets.touches(by: binding.changes(in: events), in: binding.inventory) == ["n1": now, "::1": now]
+        )
     }
 
     private struct Answerer: RequestRunner {
@@ -224,7 +241,7 @@ import Testing
         let driven = try await self.drive(binding, TouchLimits(perRun: 1))
         #expect(driven.sent == ["n1"])
         #expect(driven.refused.count == 1)
-        let touches = TouchedTargets.touches(of: binding, in: driven.events)
+        let touches = TouchedTargets.touches(by: binding.changes(in: driven.events), in: binding.inventory)
         #expect(touches == ["n1": Instant(milliseconds: 1_000)])
     }
 

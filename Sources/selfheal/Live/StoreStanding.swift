@@ -20,7 +20,7 @@ struct StoreStanding {
 
     /// Who holds everything back, since when and why; nothing where nobody does, or where there is no store yet.
     func freeze() async -> String? {
-        let freeze = await self.read { try await FreezeDesk.freeze(in: $0) } ?? nil
+        let freeze = await self.read { try await FreezeKeeper(store: $0).current() } ?? nil
         return freeze?.standing
     }
 
