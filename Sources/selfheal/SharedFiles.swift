@@ -18,6 +18,11 @@ enum SharedFiles {
         return nil
     }
 
+    /// A folder of that name where the program is called, else the one that comes with it.
+    static func folder(_ path: String) -> String {
+        ([path] + self.folders.map { "\($0)/\(path)" }).first { !TestFiles.names(in: $0).isEmpty } ?? path
+    }
+
     private static var folders: [String] {
         var folders = [Environment["SELFHEAL_SHARE"]].compactMap { $0 }
         var folder = (try? ExecutablePath.own()).map { TextFile.folder(of: $0) } ?? "."

@@ -23,11 +23,16 @@ struct Incidents: ParsableCommand {
             """
     )
 
-    @Argument(help: "The folder with the incidents.")
-    var folder = "examples/incidents"
+    @Argument(
+        help: ArgumentHelp("The folder with the incidents; else those that come with the program.", valueName: "folder")
+    )
+    var incidentFolder: String?
 
-    @Option(help: "The folder with our runbooks.")
-    var runbooks = "runbooks"
+    @Option(
+        name: .customLong("runbooks"),
+        help: ArgumentHelp("The folder with our runbooks; else those that come with the program.", valueName: "folder")
+    )
+    var runbookFolder: String?
 
     @Option(help: "Only incidents whose names contain this.")
     var only: String?
@@ -39,6 +44,9 @@ struct Incidents: ParsableCommand {
     var format = OutputFormat.text
 
     private static let ending = ".scenario.yaml"
+
+    private var folder: String { self.incidentFolder ?? SharedFiles.folder("examples/incidents") }
+    private var runbooks: String { self.runbookFolder ?? SharedFiles.folder("runbooks") }
 
     func run() throws {
         let names = TestFiles.names(in: self.folder).filter { $0.hasSuffix(Self.ending) }
