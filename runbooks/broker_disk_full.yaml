@@ -339,6 +339,7 @@ finally:
       repeat: safe                         # setting it back twice is setting it back
     timeout: 2m
     retry: { attempts: 3, backoff: exponential, initial: 10s }
+    deadline: 30m                          # also for a doubt that nobody settles: the run's own does not reach here
     if_failed: tell_retention
   - id: over
     finish: { outcome: succeeded }

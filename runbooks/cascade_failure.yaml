@@ -54,7 +54,7 @@ properties:
   - before: { first: announce_start, then: start_broker }
   - before: { first: look_again, then: start_broker }
   - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 4h }
+  - every_path: { ends_within: 4h5m }
   - possible: { ends: succeeded }
 
 steps:

@@ -79,7 +79,7 @@ properties:
   - before: { first: apply_offsets, then: switch_producers }
   - at_most: { down_by_us: 0, of: secondary_brokers }
   - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 6h }
+  - every_path: { ends_within: 6h30m }
   - possible: { ends: succeeded }
 
 steps:

@@ -57,7 +57,7 @@ properties:
   - never: { together: [start_broker, restart_broker] }
   - at_most: { down_by_us: 1, of: brokers }
   - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 4h }
+  - every_path: { ends_within: 4h5m }
   - possible: { ends: succeeded }
 assume:
   prints: ["2"]                            # 'complaints' names a broker by its id; without one, no proof would ever come to its restart

@@ -29,7 +29,7 @@ properties:
   - before: { first: still_so, then: move_data_aside }
   - at_most: { down_by_us: 1, of: ensemble }
   - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 3h }
+  - every_path: { ends_within: 3h5m }
   - possible: { ends: succeeded }
 
 steps:

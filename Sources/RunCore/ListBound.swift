@@ -14,11 +14,17 @@ struct ListBound {
         var most: Int?
         /// Nothing when any node may be in it.
         var nodes: Set<NodeName>?
+        /// How long each of its elements is at most, where those are lists of which that can be told.
+        var inner: Int?
 
         /// What holds if it is the one or the other.
         func joined(with other: Extent) -> Extent {
             let nodes = self.nodes.flatMap { own in other.nodes.map { own.union($0) } }
-            return Extent(most: Self.both(self.most, other.most) { max($0, $1) }, nodes: nodes)
+            return Extent(
+                most: Self.both(self.most, other.most) { max($0, $1) },
+                nodes: nodes,
+                inner: Self.both(self.inner, other.inner, max)
+            )
         }
 
         static func both(_ left: Int?, _ right: Int?, _ body: (Int, Int) -> Int) -> Int? {
@@ -46,9 +52,12 @@ struct ListBound {
         switch node.kind {
         case .global(let name): self.names[name]
         case .select(let selection): self.results(selection)
-        case .list(let elements): Extent(most: elements.count, nodes: self.union(elements.map(self.nodes)))
+        case .list(let elements):
+            Extent(most: elements.count, nodes: self.union(elements.map(self.nodes)), inner: self.longest(of: elements))
         case .binary(.add, let left, let right): self.join(left, right) { $0 + $1 }
         case .conditional(_, let yes, let no): self.join(yes, no) { max($0, $1) }
+        case .call(let call) where call.name == "flatten" && call.arguments.isEmpty:
+            call.receiver.flatMap(self.bound).map { Extent(most: Extent.both($0.most, $0.inner, *), nodes: nil) }
         case .call(let call):
             // These give back what they are given, or less of it.
             ["reverse", "sort", "distinct", "slice"].contains(call.name) ? call.receiver.flatMap(self.bound) : nil
@@ -66,12 +75,20 @@ struct ListBound {
         case .filter, .sortBy: self.bound(macro.target)
         case .map:
             self.bound(macro.target).map { extent in
-                Extent(most: extent.most, nodes: self.keepsNode(macro) ? extent.nodes : nil)
+                Extent(
+                    most: extent.most,
+                    nodes: self.keepsNode(macro) ? extent.nodes : nil,
+                    inner: macro.body.flatMap { self.bound($0)?.most }
+                )
             }
         case .all, .exists, .existsOne, .existsOneOfTwo, .transformList, .transformMap, .transformMapEntry, .optMap,
             .optFlatMap:
             nil
         }
+    }
+
+    private func longest(of lists: [CELNode]) -> Int? {
+        lists.reduce(0) { Extent.both($0, self.bound($1)?.most, max) }
     }
 
     /// `map(r, r.target)` and its like name the same nodes again.

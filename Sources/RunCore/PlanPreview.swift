@@ -30,17 +30,22 @@ package struct PlanPreview: Sendable {
     package private(set) var shortest = Milliseconds.zero
     /// The steps at which parameters and settings alone decide a way, whatever happens in the run.
     package private(set) var foregone: Set<StateID> = []
+    /// The least that it takes until a `finish`, in the lists that have been walked.
+    private var finishings: [RegionID: Milliseconds] = [:]
     /// What keeps the longest time from being told.
     private var unbounded: [Unbounded] = []
     /// Variables that can grow each time they are set.
     private let growing: Set<String>
+    private let unsettled: Set<StepName>
 
     /// The nodes that a selection names and the inventory does not have.
     package func unknownNodes(of selection: Selection) -> [NodeName] {
         self.context.unknownNodes(selectedBy: selection.name)
     }
 
-    package init(of binding: RunBinding) {
+    /// Steps that are `unsettled` wait in doubt for a person who never comes.
+    package init(of binding: RunBinding, unsettled: Set<StepName> = []) {
+        self.unsettled = unsettled
         var context = RunContext(binding: binding)
         context.resolveSelections()
         self.context = context
@@ -114,6 +119,14 @@ package struct PlanPreview: Sendable {
 
     private typealias Length = (best: Milliseconds, worst: Milliseconds, dominating: StepName?)
 
+    /// The least that it takes until a `finish` inside the step ends its runbook; endless when there is none.
+    private func finishing(inside state: PlanState) -> Milliseconds {
+        if case .call = state.action {
+            return Self.endless
+        }
+        return state.action.regions.compactMap { self.finishings[$0] }.min() ?? Self.endless
+    }
+
     private mutating func add(_ region: RegionID, depth: Int) -> Length {
         let states = self.plan[region].states
         var times: [(best: Milliseconds, worst: Milliseconds)] = []
@@ -148,6 +161,7 @@ package struct PlanPreview: Sendable {
             }
             let planned = self.context.step(StateID(region: region, index: place))
             worst = worst + self.longestLook * planned.mostLooks(onTargets: targets?.most ?? 1, in: self.plan)
+            worst = self.unsettled.contains(state.step) ? Self.endless : worst
             if let deadline = state.deadline {
                 worst = self.cut(worst, of: state, at: deadline, known)
                 best = min(best, deadline)
@@ -167,7 +181,12 @@ package struct PlanPreview: Sendable {
             times.append((best, worst))
         }
         let (worst, dominating) = RegionWays.longest(states, times.map(\.worst))
-        return (RegionWays.shortest(states, times.map(\.best)), worst, dominating)
+        let exits = states.map { state -> Milliseconds in
+            if case .finish = state.action { .zero } else { self.finishing(inside: state) }
+        }
+        self.finishings[region] = RegionWays.shortest(states, times.map(\.best), exits: exits, end: Self.endless)
+        let best = RegionWays.shortest(states, times.map(\.best), exits: exits, end: .zero)
+        return (best == Self.endless ? .zero : best, worst, dominating)
     }
 
     /// What the lists of steps inside an action can take; nothing when it has none.
@@ -374,11 +393,15 @@ package struct PlanPreview: Sendable {
                 if let list = self.list(value.value), fresh.nodes != nil {
                     fresh = ListBound.Extent(most: list.count, nodes: Set(list.flatMap { NodeValue.names(in: $0) }))
                 }
-                fresh.most = self.growing.contains(value.name) ? nil : fresh.most
+                if self.growing.contains(value.name) {
+                    (fresh.most, fresh.inner) = (nil, nil)
+                }
                 self.bounds.names[value.name] = self.bounds.names[value.name].map { $0.joined(with: fresh) } ?? fresh
             }
         // One of the elements, which may be a list itself.
-        case .forEach(let loop): self.bounds.names[loop.name] = ListBound.Extent(most: nil, nodes: extent?.nodes)
+        case .forEach(let loop):
+            let most = self.bounds.extent(loop.elements.cel.root).inner
+            self.bounds.names[loop.name] = ListBound.Extent(most: most, nodes: extent?.nodes)
         case .probe, .wait, .run, .request, .approve, .notify, .choose, .parallel, .call, .pause, .finish: break
         }
     }

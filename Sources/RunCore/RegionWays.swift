@@ -7,8 +7,15 @@ import RunVocabulary
 
 /// The shortest and the longest way through a list of steps whose times are known.
 enum RegionWays {
-    /// The shortest way through a region on which every step succeeds.
-    static func shortest(_ states: [PlanState], _ times: [Milliseconds]) -> Milliseconds {
+    /// The shortest way through a region on which every step succeeds; endless when there is none.
+    ///
+    /// `exits` is what it takes to leave the region from within each step, and `end` what it takes behind the last one.
+    static func shortest(
+        _ states: [PlanState],
+        _ times: [Milliseconds],
+        exits: [Milliseconds],
+        end: Milliseconds
+    ) -> Milliseconds {
         var shortest = [Milliseconds](repeating: PlanPreview.endless, count: states.count)
         var isSettled = false
         // Each round settles one state more at least.
@@ -16,16 +23,16 @@ enum RegionWays {
             isSettled = true
             for index in states.indices.reversed() {
                 let next = states[index].nextOnSuccess.map { next -> Milliseconds in
-                    if case .state(let index) = next { shortest[index] } else { .zero }
+                    if case .state(let index) = next { shortest[index] } else { end }
                 }
-                let time = times[index] + (next.min() ?? .zero)
+                let time = min(times[index] + (next.min() ?? end), exits[index])
                 if time < shortest[index] {
                     shortest[index] = time
                     isSettled = false
                 }
             }
         }
-        return shortest.first.map { $0 == PlanPreview.endless ? .zero : $0 } ?? .zero
+        return shortest.first ?? end
     }
 
     /// The longest way through a region; a region with jumps back is bounded by all its visits.

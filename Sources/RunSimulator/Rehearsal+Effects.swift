@@ -3,7 +3,7 @@
 
 import RunCore
 import RunPlan
-package import RunVocabulary
+import RunVocabulary
 
 /// What the machine asks for, carried out in the pretend world.
 extension Rehearsal {
@@ -192,14 +192,6 @@ extension Rehearsal {
 extension Act {
     fileprivate var line: String {
         self.attempt == 1 ? self.summary : "\(self.summary) (attempt \(self.attempt))"
-    }
-}
-
-extension StepKey {
-    /// The step's own name, without the loops around it and the count of visits.
-    package var stepName: StepName {
-        let last = self.text.split(separator: "/").last ?? ""
-        return StepName(String(last.prefix { $0 != "#" }))
     }
 }
 

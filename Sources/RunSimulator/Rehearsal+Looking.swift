@@ -26,20 +26,29 @@ extension Rehearsal {
         }
         self.looks[request] = Look(order: order, isObservation: false, began: self.now, missing: order.targets.count)
         for target in order.targets {
-            self.queue.add(.looked(request, target), at: self.now + self.latency())
+            self.ask(target, request, within: order.timeout)
         }
     }
 
     mutating func observe(_ request: RequestID, nodes: [NodeName]) {
         // The order's question is each node's own; only its time limit is used.
-        let order = ProbeOrder(question: .tcp(port: ""), targets: nodes, timeout: self.scenario.monitors.timeout)
+        let order = ProbeOrder(question: .tcp(port: ""), targets: nodes, timeout: Inventory.lookTimeout)
         self.looks[request] = Look(order: order, isObservation: true, began: self.now, missing: nodes.count)
         for node in nodes {
-            self.queue.add(.looked(request, node), at: self.now + self.latency())
+            self.ask(node, request, within: order.timeout)
         }
         if nodes.isEmpty {
             self.queue.add(.answered(request), at: self.now)
         }
+    }
+
+    /// An answer that takes longer than it may is none.
+    private mutating func ask(_ node: NodeName, _ request: RequestID, within timeout: Milliseconds) {
+        let latency = self.latency()
+        self.queue.add(
+            latency > timeout ? .silence(request, node) : .looked(request, node),
+            at: self.now + min(latency, timeout)
+        )
     }
 
     /// The moment at which the target's answer is made, or would have been.

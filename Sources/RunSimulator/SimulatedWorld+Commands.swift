@@ -93,7 +93,7 @@ extension SimulatedWorld {
 
     /// Lets a command that came to its end have its effect.
     package mutating func complete(_ act: Act) {
-        guard let place = act.target.flatMap({ self.place(of: $0) }) else {
+        guard let place = act.target.flatMap({ self.place(of: $0) }), !act.isBesideTheNode(in: self.inventory) else {
             return
         }
         switch self.verb(of: act) ?? act.effectClass.verb {
@@ -123,18 +123,7 @@ extension SimulatedWorld {
 
     /// Which verb of a service the command is, as the inventory spells it.
     private func verb(of act: Act) -> ServiceVerb? {
-        guard case .arguments(let words) = act.command, let target = act.target,
-            let node = self.inventory[target]
-        else {
-            return nil
-        }
-        for service in self.inventory.services {
-            for verb in ServiceVerb.allCases
-            where self.inventory.command(of: service.name, verb, on: node) == words {
-                return verb
-            }
-        }
-        return nil
+        act.services(in: self.inventory).first?.verb
     }
 
     private mutating func takeMishap(of act: Act, at target: NodeName) -> Scenario.Mishap.Kind? {

@@ -10,6 +10,8 @@ import RunVocabulary
 /// The pretend world does not vary everything that a condition can read, such as how long a command took. A condition that never went one of its
 /// ways shows that, whatever it reads.
 struct Decisions: Sendable {
+    /// Steps at which a run waited for a person to settle what is in doubt.
+    var doubted: Set<StepName> = []
     private var skipped: Set<StepName> = []
     /// By `choose`: the words by which the run told of each branch that it took.
     private var chosen: [StepName: Set<String>] = [:]
@@ -25,6 +27,7 @@ struct Decisions: Sendable {
     }
 
     mutating func formUnion(_ other: Decisions) {
+        self.doubted.formUnion(other.doubted)
         self.skipped.formUnion(other.skipped)
         self.chosen.merge(other.chosen) { $0.union($1) }
         self.cutShort.formUnion(other.cutShort)

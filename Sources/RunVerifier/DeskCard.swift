@@ -300,7 +300,7 @@ struct DeskCard: Sendable {
             self.addEnding(.done, act, index, setting, needs: needs)
             self.drafts[self.drafts.count - 1].move = .printed(ask: index, text: text)
         }
-        for status in self.live.readsStatus(of: act.step.innermostName) ? setting.oracle.otherStatuses(of: act) : [] {
+        for status in self.live.readsStatus(of: act.step.stepName) ? setting.oracle.otherStatuses(of: act) : [] {
             let isDone = act.isDone(with: status)
             self.addEnding(isDone ? .done : .failed, act, index, setting, price: isDone ? 0 : Luck.fault, needs: needs)
             self.drafts[self.drafts.count - 1].move = .exited(ask: index, status: status)
@@ -330,8 +330,8 @@ struct DeskCard: Sendable {
     ) {
         var completes: (effect: EffectClass, number: UInt16, node: Int)?
         if ending.takesEffect, let node = act.target.flatMap({ setting.rules.index(of: $0) }) {
-            let number = EffectClass.allCases.firstIndex(of: act.effectClass) ?? 0
-            completes = (act.effectClass, UInt16(number), node)
+            let effect = act.effectOnNode(in: setting.binding.inventory)
+            completes = (effect, UInt16(EffectClass.allCases.firstIndex(of: effect) ?? 0), node)
         }
         self.addEdge(.ended(ask: index, ending), price: price, needs: needs, completes: completes)
     }

@@ -66,7 +66,7 @@ struct Lateness: Sendable {
     }
 
     func length(of deadline: RunMachine.Deadline) -> Milliseconds? {
-        deadline.step.map { self.stepDeadlines[$0.innermostName] } ?? self.runDeadline
+        deadline.step.map { self.stepDeadlines[$0.stepName] } ?? self.runDeadline
     }
 
     func chance(of deadline: RunMachine.Deadline, _ machine: RunMachine) -> Chance {
@@ -78,7 +78,7 @@ struct Lateness: Sendable {
         guard machine.doubts.isEmpty else {
             return .always
         }
-        let isLate = machine.stepsUnderWay.first.map { self.late.contains($0.innermostName) } ?? false
+        let isLate = machine.stepsUnderWay.first.map { self.late.contains($0.stepName) } ?? false
         return isLate ? .always : self.crash
     }
 }

@@ -18,30 +18,24 @@ struct Oracle: Sendable {
     static let textFields: Set<String> = ["stdout", "body", "json"]
     /// More combinations of answers than this are not tried for one look and one text.
     static let combinationLimit = 256
+    /// For a lag that is compared with no number that can be found.
+    private static let largeLag: Int64 = 1_000_000
 
     init(_ binding: RunBinding, prints: [String]) {
-        let spelling = Spelling(binding)
-        let conditions = binding.plan.states.flatMap(\.state.conditions).map(spelling.text)
-        let lists = binding.plan.states.flatMap(\.state.lists).map(spelling.text)
-        // 0 and 1, those that a condition names, and one that none does.
-        self.statuses = Self.statuses(named: conditions + lists)
-        let named = Self.numbers(in: (conditions + lists).filter { $0.contains(".status") }).flatMap { [$0, $0 + 1] }
+        let comparands = Comparands(binding)
+        self.statuses = Self.statuses(comparands.comparisons(of: ["exit_status"]))
+        let named = (comparands.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
-        self.lags = Self.lags(comparedIn: conditions)
-        self.readings = OracleReadings(conditions)
-        self.texts = Self.texts(comparedIn: conditions + lists, prints)
+        self.lags = Self.lags(around: comparands.everything(about: "lag_seconds", "lag_messages"))
+        self.readings = OracleReadings(comparands)
+        self.texts = Self.texts(comparands.comparisons(of: Self.textFields), prints)
     }
 
-    /// One more than each of them is a number, too.
-    private static func numbers(in texts: some Sequence<some StringProtocol>) -> [Int64] {
-        texts.flatMap { $0.split { !$0.isNumber }.compactMap { Int64($0) } }.filter { $0 < .max }
-    }
-
-    private static func texts(comparedIn expressions: [String], _ prints: [String]) -> [String] {
-        let reading = expressions.filter { text in Self.textFields.contains { text.contains($0) } }
-        let measuring = reading.filter { text in ["int(", "double("].contains { text.contains($0) } }
-        let words = OracleReadings.words(in: reading) + OracleReadings.numbers(in: measuring).map { "\($0)" }
+    private static func texts(_ comparisons: [Comparands.Term], _ prints: [String]) -> [String] {
+        let parsed = comparisons.filter(\.isParsed)
+        let numbers = parsed.isEmpty ? [] : OracleReadings.wholeCuts(around: Comparands.Term(joining: parsed))
+        let words = comparisons.flatMap(\.words) + numbers.map { "\($0)" }
         var texts = [""]
         // What a text is split at is no text.
         for text in prints + words.filter({ $0.contains { $0.isLetter || $0.isNumber } }) where !texts.contains(text) {
@@ -65,8 +59,9 @@ struct Oracle: Sendable {
 
     /// Whether some combinations of answers are not tried.
     func isCutShort(_ order: ProbeOrder) -> Bool {
-        let others = self.combinations(for: order.question, targets: order.targets.count - 1)
-        return order.targets.count > 1 && others * self.options(for: order.question) > Self.combinationLimit
+        let others =
+            order.targets.count > 1 ? self.combinations(for: order.question, targets: order.targets.count - 1) : 1
+        return others * self.options(for: order.question) > Self.combinationLimit
     }
 
     /// Whether the question is answered by a text that has no physics.
@@ -77,26 +72,21 @@ struct Oracle: Sendable {
         }
     }
 
-    /// The numbers that stand behind a field, and whether it is by their order that it is compared with them.
-    private static func comparisons(of field: String, in conditions: [String]) -> [(numbers: [Int64], isOrder: Bool)] {
-        conditions.flatMap { $0.split(separator: field, omittingEmptySubsequences: false).dropFirst() }.map { part in
-            let signs = part.prefix { " =!<>in[".contains($0) }
-            let numbers = self.numbers(in: [part.dropFirst(signs.count).prefix { $0.isNumber || ", ".contains($0) }])
-            return (numbers, signs.contains("<") || signs.contains(">"))
+    /// None, one between any two thresholds, and one above them all.
+    private static func lags(around compared: Comparands.Term?) -> [Int64] {
+        guard let thresholds = compared?.wholeNumbers.filter({ $0 >= 0 }) else {
+            return [0]
         }
+        return [0] + (thresholds.isEmpty ? [Self.largeLag] : thresholds.map { $0 + 1 })
     }
 
-    /// None, one between any two thresholds, and one above every number that there is.
-    private static func lags(comparedIn conditions: [String]) -> [Int64] {
-        let found = ["lag_seconds", "lag_messages"].flatMap { self.comparisons(of: $0, in: conditions) }
-        let between = Set(found.flatMap(\.numbers)).sorted().dropLast().map { $0 + 1 }
-        return found.isEmpty ? [0] : [0] + between + [(self.numbers(in: conditions).max() ?? 0) + 1]
-    }
-
-    private static func statuses(named conditions: [String]) -> [Int64] {
+    /// 0 and 1, those that a condition names, and one that none does.
+    private static func statuses(_ comparisons: [Comparands.Term]) -> [Int64] {
         var all: [Int64] = [0, 1]
-        for (named, isOrder) in self.comparisons(of: "exit_status", in: conditions) {
-            for status in named + (isOrder ? named.map { $0 + 1 } : []) where status < 255 && !all.contains(status) {
+        for comparison in comparisons {
+            let named = comparison.wholeNumbers
+            for status in named + (comparison.isOrder ? named.map { $0 + 1 } : [])
+            where (0...255).contains(status) && !all.contains(status) {
                 all.append(status)
             }
         }
@@ -160,17 +150,6 @@ struct Oracle: Sendable {
         case .jmx: self.readings.attributes.text(option)
         case .kubernetes: self.readings.pods.text(option)
         case .tcp, .zookeeper: ""
-        }
-    }
-}
-
-extension Plan {
-    /// Whether what programs print or servers answer decides anything.
-    var readsTexts: Bool {
-        self.states.contains { _, state in
-            (state.conditions + state.lists).contains { expression in
-                Oracle.textFields.contains { expression.text.contains($0) }
-            }
         }
     }
 }

@@ -29,6 +29,8 @@ struct OracleReadings: Sendable {
 
     /// So many of the pods that are not ready have names.
     private static let nameLimit = 6
+    /// No list is longer; what is decided by a longer one shows as untried.
+    private static let sizeLimit: Int64 = 1_001
 
     let certificates: Answers
     let queries: Answers
@@ -36,60 +38,108 @@ struct OracleReadings: Sendable {
     let attributes: Answers
     let pods: Answers
 
-    init(_ conditions: [String]) {
-        let days = Self.wholeNumbers(Self.cuts(in: conditions.filter { $0.contains("days_left") }))
+    init(_ comparands: Comparands) {
+        let days = Self.wholeCuts(around: comparands.everything(about: "days_left"))
         self.certificates = Answers(
-            days.map { ("\($0) days left", Self.certificate(days: $0, isTrusted: true)) }
-                + [("not trusted", Self.certificate(days: days.last ?? 0, isTrusted: false))]
-        )
-        let values = Self.cuts(in: conditions.filter { $0.contains("value") })
-        self.queries = Answers(
-            [("no series", ["values": .samples([])])]
-                + values.map { value in
+            [true, false].flatMap { isTrusted in
+                days.map {
                     (
-                        "\(value)",
-                        ["value": .double(value), "values": .samples([Fact.Sample(labels: [:], value: value)])]
+                        "\(isTrusted ? "" : "not trusted, ")\($0) days left",
+                        Self.certificate(days: $0, isTrusted: isTrusted)
                     )
                 }
+            }
         )
-        let addresses = Self.words(in: conditions.filter { $0.contains("addresses") })
-        let lists = [[], addresses.isEmpty ? ["192.0.2.1"] : addresses, ["192.0.2.1", "192.0.2.2"]]
-        self.names = Answers(lists.map { ("\($0.count) addresses", ["addresses": .strings($0)]) })
-        let texts = Self.words(in: conditions.filter { $0.contains(".text") })
+        let values = Self.cuts(around: comparands.everything(about: "value"))
+        self.queries = Answers(Self.series(of: values, comparands).map(Self.query))
+        self.names = Answers(Self.addresses(comparands).map { ("\($0.count) addresses", ["addresses": .strings($0)]) })
+        let texts = comparands.everything(about: "text")?.words ?? []
         self.attributes = Answers(
             values.map { ("\($0)", ["value": .double($0), "text": .string("\($0)")]) }
                 + (texts + (texts.isEmpty ? [] : [Self.stranger(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
         )
-        self.pods = Answers(Self.pods(in: conditions))
+        self.pods = Answers(Self.pods(comparands))
     }
 
-    /// All ready, one that is not, none that is; with each number and each word that a condition compares with.
-    private static func pods(in conditions: [String]) -> [(text: String, facts: [String: Fact])] {
-        func facts(_ pods: Int64, ready: Int64, restarts: Int64 = 0, word: String = "Running") -> [String: Fact] {
-            var facts: [String: Fact] = [
-                "pods": .int(pods), "ready_pods": .int(ready), "restarts": .int(restarts), "reason": .string(""),
-                "not_ready": .strings((ready..<pods).prefix(Self.nameLimit).map { "pod-\($0)" }),
-            ]
-            facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
-            facts["phase"] = pods > 0 ? .string(word) : nil
-            facts["reason"] = .string(ready == pods ? "" : word)
-            return facts
+    /// How long a list may be: empty, of one, and what its size is compared with.
+    private static func sizes(of field: String, _ comparands: Comparands) -> [Int] {
+        let counted = Comparands.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
+        return Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }.sorted().map(
+            Int.init
+        )
+    }
+
+    /// Series that are all alike, and two that differ where each is read.
+    private static func series(of values: [Double], _ comparands: Comparands) -> [[Double]] {
+        let alike = self.sizes(of: "values", comparands).dropFirst().flatMap { size in
+            values.map { [Double](repeating: $0, count: size) }
         }
-        let named = self.wholeNumbers(self.cuts(in: conditions.filter { $0.contains("pods") })).filter { $0 >= 0 }
-        var answers: [(text: String, facts: [String: Fact])] = []
-        for pods in Set(named + [0, 1]).sorted() {
-            for ready in Set([0, pods - 1, pods]).sorted() where ready >= 0 {
-                answers.append(("\(ready) of \(pods) pods ready", facts(pods, ready: ready)))
+        let pairs = comparands.reads(anyOf: ["values"]) ? values.flatMap { first in values.map { [first, $0] } } : []
+        return [[]] + alike + pairs.filter { !alike.contains($0) }
+    }
+
+    private static func query(_ series: [Double]) -> (text: String, facts: [String: Fact]) {
+        var facts: [String: Fact] = ["values": .samples(series.map { Fact.Sample(labels: [:], value: $0) })]
+        facts["value"] = series.count == 1 ? .double(series[0]) : nil
+        let numbers = Set(series).sorted().map { "\($0)" }.joined(separator: " and ")
+        return (
+            series.count == 1 ? numbers : series.isEmpty ? "no series" : "\(series.count) series of \(numbers)", facts
+        )
+    }
+
+    /// Others than those that are named, each of those by itself, and all of them.
+    private static func addresses(_ comparands: Comparands) -> [[String]] {
+        let named = comparands.everything(about: "addresses")?.words ?? []
+        let others = Set(self.sizes(of: "addresses", comparands) + [2]).sorted().map { size in
+            (0..<size).map { "192.0.2.\($0 + 1)" }
+        }
+        return others + named.map { [$0] } + (named.count > 1 ? [named] : [])
+    }
+
+    /// Each number of pods that are there and that are ready, with each number of restarts and each word that a condition tells apart.
+    private static func pods(_ comparands: Comparands) -> [(text: String, facts: [String: Fact])] {
+        func numbers(_ compared: Comparands.Term?) -> [Int64] {
+            self.wholeCuts(around: compared).filter { $0 >= 0 }
+        }
+        func words(_ field: String, usual: String) -> [String] {
+            guard let named = comparands.everything(about: field)?.words else {
+                return [usual]
+            }
+            return [usual] + named.filter { $0 != usual } + [self.stranger(to: named + [usual])]
+        }
+        let counts = Set(numbers(comparands.everything(about: "pods", "ready_pods", "not_ready")) + [1]).sorted()
+        var answers = [Self.pod(0, ready: 0, restarts: 0, phase: "", reason: "")]
+        for pods in counts.dropFirst() {
+            for ready in Set(counts.filter { $0 <= pods } + [pods - 1]).sorted() {
+                for restarts in numbers(comparands.everything(about: "restarts")) {
+                    for phase in ready == pods ? ["Running"] : words("phase", usual: "Running") {
+                        for reason in ready == pods ? [""] : words("reason", usual: "") {
+                            answers.append(
+                                self.pod(pods, ready: ready, restarts: restarts, phase: phase, reason: reason)
+                            )
+                        }
+                    }
+                }
             }
         }
-        let restarts = self.cuts(in: conditions.filter { $0.contains("restarts") })
-        for count in self.wholeNumbers(restarts) where count > 0 {
-            answers.append(("\(count) restarts", facts(1, ready: 1, restarts: count)))
-        }
-        for word in self.words(in: conditions.filter { $0.contains(".phase") || $0.contains(".reason") }) {
-            answers.append(("a pod that is '\(word)'", facts(1, ready: 0, word: word)))
-        }
         return answers
+    }
+
+    private static func pod(
+        _ pods: Int64,
+        ready: Int64,
+        restarts: Int64,
+        phase: String,
+        reason: String
+    ) -> (text: String, facts: [String: Fact]) {
+        var facts: [String: Fact] = [
+            "pods": .int(pods), "ready_pods": .int(ready), "restarts": .int(restarts), "reason": .string(reason),
+            "not_ready": .strings((ready..<pods).prefix(Self.nameLimit).map { "pod-\($0)" }),
+        ]
+        facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
+        facts["phase"] = pods > 0 ? .string(phase) : nil
+        let words = [phase == "Running" ? "" : phase, reason].filter { !$0.isEmpty }.map { ", '\($0)'" }.joined()
+        return ("\(ready) of \(pods) pods ready\(restarts > 0 ? ", \(restarts) restarts" : "")\(words)", facts)
     }
 
     private static func certificate(days: Int64, isTrusted: Bool) -> [String: Fact] {
@@ -101,45 +151,18 @@ struct OracleReadings: Sendable {
     }
 
     /// Each number that the conditions name, and one below, above and between any two: all that comparisons can tell apart.
-    private static func cuts(in conditions: [String]) -> [Double] {
-        guard !conditions.isEmpty else {
+    private static func cuts(around compared: Comparands.Term?) -> [Double] {
+        guard let sorted = compared?.numbers.union([0]).sorted() else {
             return [0]
         }
-        var numbers: Set<Double> = [0]
-        for condition in conditions {
-            let parts = condition.split { !($0.isASCII && ($0.isNumber || $0 == ".")) }
-            numbers.formUnion(parts.compactMap { Double($0) })
-            numbers.formUnion(parts.filter { condition.contains("-\($0)") }.compactMap { Double($0).map { -$0 } })
-        }
-        let sorted = numbers.filter(\.isFinite).sorted()
         let between = zip(sorted, sorted.dropFirst()).map { ($0 + $1) / 2 }
         let ends = [sorted.first.map { $0 - 1 }, sorted.last.map { $0 + 1 }].compactMap { $0 }
         return (sorted + between + ends).sorted()
     }
 
-    /// The whole numbers that tell apart what the conditions compare.
-    static func numbers(in conditions: [String]) -> [Int64] {
-        conditions.isEmpty ? [] : self.wholeNumbers(self.cuts(in: conditions))
-    }
-
-    private static func wholeNumbers(_ numbers: [Double]) -> [Int64] {
-        let whole = numbers.compactMap { Int64(exactly: $0.rounded(.down)) }.filter { abs($0) < 1_000_000 }
-        return Set(whole).sorted()
-    }
-
-    /// The texts in quotation marks.
-    static func words(in conditions: [String]) -> [String] {
-        var words: [String] = []
-        for condition in conditions {
-            for mark in ["'", "\""] as [Character] {
-                let parts = condition.split(separator: mark, omittingEmptySubsequences: false)
-                for word in stride(from: 1, to: parts.count - 1, by: 2).map({ String(parts[$0]) })
-                where !words.contains(word) {
-                    words.append(word)
-                }
-            }
-        }
-        return words
+    /// The whole numbers that tell the same apart.
+    static func wholeCuts(around compared: Comparands.Term?) -> [Int64] {
+        Comparands.Term(numbers: Set(self.cuts(around: compared))).wholeNumbers
     }
 
     private static func stranger(to words: [String]) -> String {

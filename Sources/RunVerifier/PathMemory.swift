@@ -11,10 +11,16 @@ struct PathMemory: Hashable, Sendable {
         var step: StepName
         var summary: String
         var target: NodeName?
+        /// Scripts all have one summary: those of two steps are one command if text and variables are the same.
+        var script: Act.Command?
 
-        /// Scripts all have one summary: those of two steps are two commands.
+        init(_ act: Act, _ rules: PropertyRules) {
+            (self.step, self.summary, self.target) = (rules.places.step(act.step), act.summary, act.target)
+            self.script = if case .script = act.command { act.command } else { nil }
+        }
+
         func isAbout(_ act: Act, _ rules: PropertyRules) -> Bool {
-            if case .script = act.command, rules.places.step(act.step) != self.step {
+            if let script = self.script, script != act.command, rules.places.step(act.step) != self.step {
                 return false
             }
             return act.summary == self.summary && act.target == self.target
@@ -66,6 +72,11 @@ struct PathMemory: Hashable, Sendable {
             fingerprint.mix(doubt.step.text)
             fingerprint.mix(doubt.summary)
             fingerprint.mix(doubt.target?.text ?? "")
+            if case .script(_, let variables)? = doubt.script {
+                for variable in variables {
+                    fingerprint.mix(variable.value)
+                }
+            }
         }
         for step in self.remediesDue + self.underWay {
             fingerprint.mix(step.text)
@@ -114,7 +125,7 @@ struct PathMemory: Hashable, Sendable {
             return
         }
         if act.repeating != .safe {
-            self.doubts.append(Doubt(step: rules.places.step(act.step), summary: act.summary, target: act.target))
+            self.doubts.append(Doubt(act, rules))
         }
         for property in rules.plan.properties {
             if case .afterInDoubt(let step, _) = property, rules.places.steps(act.step).contains(step),
@@ -186,6 +197,10 @@ struct PathMemory: Hashable, Sendable {
         }
         guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
             return
+        }
+        if role.mayFailUntold, outcome != .succeeded, !key.isFinal {
+            // What another branch said while this was under way was not about its failure.
+            self.isToldSinceWork = false
         }
         self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
         // A notice that got lost has been sent: no runbook can do more.
@@ -305,7 +320,7 @@ extension PropertyRules {
     fileprivate func quorumFindings(_ act: Act, _ machine: RunMachine) -> [Finding] {
         let inventory = machine.binding.inventory
         guard let target = act.target, let node = inventory[target], node.isVoter,
-            [.stops, .restarts, .wipes].contains(act.effectClass),
+            [.stops, .restarts, .wipes].contains(act.effectOnNode(in: inventory)),
             let role = ["zookeeper", "kraft_controller"].first(where: node.roles.contains)
         else {
             return []

@@ -57,6 +57,8 @@ final class PropertyRules: Sendable {
         var isTimed = false
         /// By which its success is remembered.
         var bit: UInt64 = 0
+        /// Whether it is work that tells nobody anything itself.
+        var mayFailUntold = false
         /// The steps whose doubts its success puts right.
         var remedied: [StepName] = []
     }
@@ -92,6 +94,8 @@ final class PropertyRules: Sendable {
         for (_, state) in plan.states {
             var role = roles[state.step] ?? Role()
             role.isWork = role.isWork || state.action.isWork
+            role.mayFailUntold =
+                role.mayFailUntold || state.action.isWork && !["call", "approve"].contains(state.action.verb)
             role.isNotice = role.isNotice || state.action.verb == "notify"
             role.isGate = role.isGate || state.action.verb == "approve"
             role.isTimed = role.isTimed || state.retry?.within != nil
@@ -200,7 +204,7 @@ extension PlanAction {
         case (.run(let mine), .run(let theirs)):
             switch (mine.command, theirs.command) {
             case (.service(let name, let verb), .service(let other, let task)): name == other && verb == task
-            case (.script, .script): mine == theirs
+            case (.script(let text, _), .script(let other, _)): text == other
             default: true
             }
         default: true

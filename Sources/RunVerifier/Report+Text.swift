@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunCore
 package import RunPlan
 package import RunVocabulary
 
@@ -57,7 +58,7 @@ extension VerificationReport {
         var lines = [
             "assumed   \(self.nodes) nodes in \(self.beginnings) beginnings; at most \(assumed.faults) faults, "
                 + "\(assumed.lies) wrong or missing answers, \(assumed.crashes) deaths of the engine, "
-                + "\(assumed.cancelWords); people say \(assumed.approvalWords)\(assumed.printWords)",
+                + "\(assumed.cancelWords); people say \(assumed.approvalWords)\(self.printWords)",
             "explored  \(self.exploration.states) states, \(self.exploration.transitions) transitions, "
                 + "\(self.exploration.desks) states of the run itself, \(self.exploration.worlds) of the cluster; "
                 + "\(rate) states a second, "
@@ -68,12 +69,23 @@ extension VerificationReport {
         if !self.values.isEmpty {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }
+        if let length = self.worstInDoubt, self.boundless == nil {
+            lines.append(
+                length == PlanPreview.endless
+                    ? "in doubt  no bound: a run waits until a person settles it; a 'deadline' gives it one"
+                    : "in doubt  \(length), if nobody settles it before the deadline"
+            )
+        }
         lines += self.untried.map { "untried   \($0)" }
         if !self.exploration.isComplete {
             lines.append("limit     \(self.whereItEnded)")
             lines.append("          \(self.whatBlewUp)")
         }
         return lines
+    }
+
+    private var printWords: String {
+        self.texts.isEmpty ? "" : "; programs print nothing, \(self.texts.map { "'\($0)'" }.joined(separator: ", "))"
     }
 
     private var whereItEnded: String {
@@ -126,6 +138,7 @@ extension VerificationReport {
     package func json(of plan: Plan, took: Duration) -> JSON {
         let seconds = Double(took.components.seconds) + Double(took.components.attoseconds) / 1e18
         let exploration = self.exploration
+        let inDoubt = self.worstInDoubt ?? self.worst
         return .object([
             JSONMember("runbook", .string(plan.runbook)), JSONMember("digest", .string(plan.digest)),
             JSONMember("proved", .bool(self.isProved)), JSONMember("complete", .bool(exploration.isComplete)),
@@ -161,6 +174,7 @@ extension VerificationReport {
             JSONMember("bytes_per_state", .int(Int64(exploration.bytesPerState))),
             JSONMember("took_ms", .int(Int64(seconds * 1_000))), JSONMember("shortest_ms", .int(self.best.count)),
             JSONMember("longest_ms", self.boundless == nil ? .int(self.worst.count) : .null),
+            JSONMember("longest_in_doubt_ms", inDoubt == PlanPreview.endless ? .null : .int(inDoubt.count)),
             JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
             JSONMember("untried", .array(self.untried.map { .string($0) })),
             JSONMember("properties", .array(self.items.map(\.json))),
@@ -169,11 +183,6 @@ extension VerificationReport {
 }
 
 extension Assumptions {
-    /// Nothing where nothing is assumed of it.
-    fileprivate var printWords: String {
-        self.prints.isEmpty ? "" : "; programs print nothing, \(self.prints.map { "'\($0)'" }.joined(separator: ", "))"
-    }
-
     fileprivate var cancelWords: String {
         "\(self.cancels) cancels" + (self.cancels == 0 ? "" : ", after which a run need tell nobody and pass no step")
     }

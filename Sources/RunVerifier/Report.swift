@@ -30,6 +30,10 @@ package struct VerificationReport: Sendable {
     package var nodes: Int
     package var assumptions: Assumptions
     package var worst: Milliseconds
+    /// The same when nobody comes to settle what is in doubt; nothing when no run waits for that.
+    package var worstInDoubt: Milliseconds?
+    /// What programs print and servers answer here, besides nothing.
+    let texts: [String]
     package var dominating: StepName?
     /// The least that a run takes on which nothing goes wrong.
     package var best: Milliseconds
@@ -48,11 +52,13 @@ package struct VerificationReport: Sendable {
         self.beginnings = verification.beginnings
         self.nodes = verification.binding.inventory.nodes.count
         self.assumptions = verification.assumptions
-        let time = TimeBound(of: verification)
+        let time = TimeBound(of: verification, exploration)
         self.worst = time.longest
         self.dominating = verification.preview.dominating
         self.best = verification.preview.shortest
         self.boundless = time.boundless
+        self.worstInDoubt = time.inDoubt
+        self.texts = Array(Oracle(verification.binding, prints: verification.assumptions.prints).texts.dropFirst())
         self.values =
             verification.binding.shownParameters.map { "\($0.name)=\($0.text)" }
             + (plan.settings ?? []).map { "\($0.name)=\($0.value.text)" }
@@ -77,27 +83,21 @@ package struct VerificationReport: Sendable {
 
     /// Takes back what holds only for want of trying.
     private mutating func qualify(by vacuity: Vacuity, _ verification: Verification) {
-        let hasOpenLoop = verification.preview.steps.contains { step in
-            if case .forEach = step.state.action {
-                step.elements == nil && step.worst == PlanPreview.endless
-            } else {
-                false
-            }
-        }
         let fixed = vacuity.fixedReadings(in: verification.binding.inventory)
         self.untried += fixed
-        self.hasGap = !fixed.isEmpty
+        let isNarrowed = !fixed.isEmpty || !self.exploration.decisions.cutShort.isEmpty
+        self.hasGap = isNarrowed
         for (index, item) in self.items.enumerated() {
             guard case .holds = item.verdict else {
                 continue
             }
             let bypasses = vacuity.bypasses(of: item.property)
-            if item.property == .everyPathEnds, hasOpenLoop, let boundless = self.boundless {
+            if item.property == .everyPathEnds, let boundless = self.boundless {
                 self.items[index].verdict = .violated(reason: boundless, nil)
             } else if let first = bypasses.first {
                 self.items[index].verdict = .vacuous(reason: first.reason)
                 self.hasGap = self.hasGap || bypasses.contains { !vacuity.foregone.contains($0.id) }
-            } else if !fixed.isEmpty {
+            } else if isNarrowed {
                 self.items[index].verdict = .narrowed(reason: "what is untried")
             }
         }
@@ -123,7 +123,11 @@ package struct VerificationReport: Sendable {
         let exploration = vacuity.exploration
         switch property {
         case .everyPathEndsWithin(let limit):
-            return time.longest <= limit ? .holds : .violated(reason: time.reason, nil)
+            guard time.longest <= limit else {
+                return .violated(reason: time.reason, nil)
+            }
+            return time.inDoubt.map { $0 > limit } ?? false
+                ? .narrowed(reason: "a doubt that waits for a person") : .holds
         case .possible(let outcome):
             if exploration.outcomes.contains(outcome) {
                 return .holds
@@ -172,7 +176,7 @@ package struct VerificationReport: Sendable {
         if !undecided.isEmpty {
             reasons.append("no path decides an act of \(names(undecided)): nothing is proved of it")
         }
-        if plan.readsTexts {
+        if Comparands(binding).reads(anyOf: Oracle.textFields) {
             reasons.append(
                 "where that depends on what a program prints, 'assume: { prints: [...] }' says what it may be"
             )
@@ -193,9 +197,13 @@ struct TimeBound {
     let longest: Milliseconds
     let reason: String
     let boundless: String?
+    /// When nobody comes to settle a doubt, which only a deadline ends; nothing when no run waits for that.
+    let inDoubt: Milliseconds?
 
-    init(of verification: Verification) {
+    init(of verification: Verification, _ exploration: Exploration) {
         let preview = verification.preview
+        let doubted = exploration.decisions.doubted
+        self.inDoubt = doubted.isEmpty ? nil : PlanPreview(of: verification.actual, unsettled: doubted).longest
         // The deadlines of the plan that is explored are stretched; those of the preview are the runbook's own.
         self.longest = preview.longest
         self.boundless = preview.boundlessText

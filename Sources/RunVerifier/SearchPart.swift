@@ -404,6 +404,7 @@ struct SearchPart: Sendable {
                 desk.machine.stepsUnderWay.suffix(1).map(self.setting.properties.places.step)
             )
         }
+        self.decisions.doubted.formUnion(desk.machine.doubts.map(\.step.stepName))
         let card = DeskCard(of: desk, self.setting)
         let place = Place(
             drafts: self.drafts.count..<self.drafts.count + card.drafts.count,

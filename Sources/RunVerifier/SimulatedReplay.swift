@@ -80,7 +80,8 @@ struct SimulatedReplay {
     }
 
     private mutating func complete(_ act: Act) {
-        if let node = act.target, [.stops, .restarts, .wipes].contains(act.effectClass), !self.world.isDown(node) {
+        let effect = act.effectOnNode(in: self.setting.binding.inventory)
+        if let node = act.target, [.stops, .restarts, .wipes].contains(effect), !self.world.isDown(node) {
             self.downByUs.insert(node)
         }
         self.world.complete(act)

@@ -51,7 +51,7 @@ struct StepPlaces: Sendable {
 
     /// The step itself, or the one that it undoes.
     func step(_ key: StepKey) -> StepName {
-        self.calls.isEmpty ? key.innermostName : self.names(key).last ?? key.innermostName
+        self.calls.isEmpty ? key.stepName : self.names(key).last ?? key.stepName
     }
 
     /// The step and those that it stands in, outermost first; what undoes a step is none of them.
@@ -70,29 +70,6 @@ struct StepPlaces: Sendable {
 }
 
 extension StepKey {
-    /// Every part of it, without iterations and visits: `start[2]/begin#2` is `start`, `begin`.
-    fileprivate var names: [StepName] {
-        self.text.utf8.split(separator: UInt8(ascii: "/")).map { Self.name($0) }
-    }
-
-    private static func name(_ part: Substring.UTF8View) -> StepName {
-        let end = part.firstIndex { $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") } ?? part.endIndex
-        return StepName(String(Substring(part[..<end])))
-    }
-
-    /// What the step is called in its own runbook; asked for at every step of the machine.
-    var innermostName: StepName {
-        let text = self.text.utf8
-        let marks = text.withContiguousStorageIfAvailable { bytes in
-            bytes.contains { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "#") }
-        }
-        guard marks ?? true else {
-            return StepName(self.text)
-        }
-        let start = text.lastIndex(of: UInt8(ascii: "/")).map { text.index(after: $0) } ?? text.startIndex
-        return Self.name(text[start...])
-    }
-
     /// What the keys of all steps begin with that are in the same iteration of the loop: `start[2]/`.
     func iteration(of loop: StepName) -> String {
         let count = (self.names.firstIndex(of: loop) ?? -1) + 1

@@ -115,7 +115,7 @@ struct TraceReplay {
     private mutating func complete(_ ask: Int) {
         let rules = self.explorer.setting.rules
         if let act = self.desk.asks[ask].act, let node = act.target.flatMap({ rules.index(of: $0) }) {
-            rules.complete(act.effectClass, at: node, in: &self.world)
+            rules.complete(act.effectOnNode(in: self.explorer.setting.binding.inventory), at: node, in: &self.world)
         }
     }
 
@@ -230,7 +230,7 @@ struct TraceReplay {
     private mutating func tell(_ note: RunNote) {
         switch note {
         case .entered(let key, let verb, _):
-            self.path.append(key.innermostName)
+            self.path.append(key.stepName)
             self.entered[key] = self.now
             let importance = ["notify", "set", "finish", "choose", "pause"].contains(verb) ? 0 : 1
             self.say("\(verb) '\(key)'", line: self.line(of: key), importance: importance)

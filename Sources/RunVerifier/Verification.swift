@@ -17,6 +17,8 @@ package struct Verification: Sendable {
     package let binding: RunBinding
     package let assumptions: Assumptions
     package let preview: PlanPreview
+    /// With the runbook's own deadlines.
+    let actual: RunBinding
     let rules: WorldRules
     private let worlds: [AbstractWorld]
     private let lateness: Lateness
@@ -45,6 +47,7 @@ package struct Verification: Sendable {
             inventory: inventory,
             requestedBy: "somebody-else"
         )
+        self.actual = actual
         self.preview = PlanPreview(of: actual)
         self.lateness = Lateness(self.preview, plan, assumptions)
         var binding = actual
@@ -136,8 +139,7 @@ package struct Verification: Sendable {
                 help: "a minority of the voters can be 'behind', not more"
             )
         }
-        let fields = binding.plan.states.flatMap { $0.state.conditions + $0.state.lists }.map(\.text)
-        if fields.contains(where: { $0.contains(".controller") || $0.contains(".quorum_leader") }) {
+        if Comparands(binding).reads(anyOf: ["controller", "quorum_leader"]) {
             for nodes in [rules.brokers, rules.controllers] {
                 worlds = worlds.flatMap { rules.withEachController($0, among: nodes) }
             }

@@ -103,8 +103,7 @@ extension Wanted {
     func fits(_ what: RehearsalResult.Moment.What) -> Bool {
         switch (self, what) {
         case (.gap, _): true
-        case (.step(let text), .entered(let key)):
-            text == key.text || text == key.stepName.text || text == key.withoutTurns
+        case (.step(let text), .entered(let key)): StepPattern(text).fits(key)
         case (.command(let node, let summary), .sent(_, let target, let text)): node == target && summary == text
         case (.notice(let channel, let severity, let says), .told(let channels, let loudness, let message)):
             channel.map(channels.contains) ?? true && severity.map { $0 == loudness } ?? true
@@ -130,12 +129,5 @@ extension String {
     /// Line breaks and runs of spaces become one space each.
     var onOneLine: String {
         self.split { $0 == " " || $0.isNewline }.joined(separator: " ")
-    }
-}
-
-extension StepKey {
-    /// `each/start` for `each[2]/start#3`: whoever names no iteration or visit means any.
-    fileprivate var withoutTurns: String {
-        self.text.split(separator: "/").map { $0.prefix { $0 != "[" && $0 != "#" } }.joined(separator: "/")
     }
 }

@@ -147,11 +147,10 @@ struct Judge {
     private mutating func judgeTime() {
         let length = self.result.duration
         let shortest = self.result.runs.map(\.duration).min()
-        if let most = self.expectation.endsWithin, length.map({ $0 > most.value }) ?? true {
-            self.fail(
-                "expected an end within \(most.value), and it " + (length.map { "took \($0)" } ?? "did not start"),
-                at: most.span
-            )
+        let hasEnded = if case .unfinished = self.result.ending { false } else { true }
+        if let most = self.expectation.endsWithin, length.map({ $0 > most.value || !hasEnded }) ?? true {
+            let what = length.map { hasEnded ? "took \($0)" : "had not ended after \($0)" } ?? "did not start"
+            self.fail("expected an end within \(most.value), and it \(what)", at: most.span)
         }
         if let least = self.expectation.endsAfter, shortest.map({ $0 < least.value }) ?? true {
             self.fail(

@@ -87,7 +87,7 @@ extension TestFile {
         let expectations = self.cases.map(\.expectation) + self.otherExpectations
         for wanted in expectations.flatMap(\.wanted) where seen.insert(wanted.span).inserted {
             switch wanted.value {
-            case .step(let name) where !steps.contains(StepKey(name).stepName.text):
+            case .step(let name) where !StepPattern(name).mayFit(plan):
                 diagnostics.append(.testUnknownName("step", name, plan.runbook, at: wanted.span, known: steps))
             case .notice(let channel?, _, _) where !plan.channels.contains(channel):
                 diagnostics.append(

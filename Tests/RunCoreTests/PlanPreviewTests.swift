@@ -150,6 +150,25 @@ import Testing
         #expect(preview.shortest == .minutes(7))
     }
 
+    @Test(arguments: [
+        "for_each: { as: n, in: all }, steps: STEPS",
+        "parallel: { branches: { a: STEPS, b: [{ id: other, pause: 5m }] } }",
+    ])
+    func `a finish inside a step cuts the best time short`(step: String) throws {
+        let inside = "[{ id: rest, pause: 1m }, { id: done, when: 'all[0].serving', finish: { outcome: succeeded } }]"
+        let steps = "  - { id: outer, \(step.replacing("STEPS", with: inside)) }\n  - { id: settle, pause: 10m }"
+        #expect(try self.preview(steps).shortest == .minutes(1))
+    }
+
+    @Test(arguments: [
+        "for_each: { as: l, in: '[[1, 2], [1, 2, 3, 4, 5]]' }, steps: [{ id: inner, for_each: { as: k, in: l }, REST }]",
+        "for_each: { as: k, in: 'all.map(n, [n.name, n.name]).flatten()' }, REST",
+    ])
+    func `lists of lists have a bound`(step: String) throws {
+        let steps = "  - { id: outer, \(step.replacing("REST", with: "steps: [{ id: rest, pause: 1m }]")) }"
+        #expect(try self.preview(steps).longest == .minutes(10))
+    }
+
     @Test func `steps know which list they are in`() throws {
         let text = """
             runbook: test

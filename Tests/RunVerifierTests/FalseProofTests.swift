@@ -54,6 +54,105 @@ import Testing
         #expect(try Self.report("id: first, \(first)", gate, Self.promote).violated.contains(Self.approved))
     }
 
+    // Goal: a value is tried however the comparison with it is written, also where it is one side of an `||` alone.
+    @Test(arguments: [
+        ("ssh: { command: [a] }", "7 == r.exit_status"),
+        ("ssh: { command: [a] }", "r.exit_status == 255"),
+        ("ssh: { command: [a] }", "r.exit_status == 128 + 9"),
+        ("ssh: { command: [a] }", "r.exit_status - 128 == 9"),
+        ("ssh: { command: [a] }", "[5, 6].exists(s, s == r.exit_status)"),
+        ("ssh: { command: [a] }", "cel.bind(s, r.exit_status, s == 42)"),
+        ("ssh: { command: [a] }", "int(r.stdout) > 5 * 1000000"),
+        ("http: { url: 'http://a/b' }", "r.status / 100 == 3"),
+        ("prometheus: { url: 'http://a', query: up }", "r.value * 100.0 > 20.0 && r.value * 100.0 < 30.0"),
+    ])
+    func `a value is tried wherever it stands in a comparison`(probe: String, comparison: String) throws {
+        let look = "id: first, probe: { targets: '[brokers[0]]', \(probe) }"
+        let gate = "id: ask, \(Self.gate), when: \"!steps.first.results.exists(r, r.answered && \(comparison))\""
+        #expect(try Self.report(look, gate, Self.promote).violated.contains(Self.approved))
+    }
+
+    @Test(arguments: [
+        ("kubernetes: { namespace: k, pod: p }", "r.restarts < 5", "r.ready_pods == 0"),
+        ("tls: { address: 'a:443' }", "r.days_left > 7", "!r.trusted"),
+        ("prometheus: { url: 'http://a', query: up }", "size(r.values) == 1", "size(r.values) > 0"),
+        ("dns: { name: a }", "size(r.addresses) < 4", "size(r.addresses) > 0"),
+    ])
+    func `what one answer says is tried in every combination`(probe: String, asks: String, acts: String) throws {
+        let report = try Self.report(
+            "id: first, probe: { \(probe) }",
+            "id: ask, \(Self.gate), when: 'steps.first.results.all(r, \(asks))'",
+            "\(Self.promote), when: 'steps.first.results.exists(r, \(acts))'"
+        )
+        #expect(report.violated.contains(Self.approved))
+    }
+
+    @Test func `answers that are left out leave nothing proved`() throws {
+        let report = try Self.report(
+            "id: first, probe: { targets: 'brokers + ensemble', ssh: { command: [a] } }",
+            "id: rest, pause: 1s, when: 'steps.first.results.exists(r, r.exit_status == 3)'"
+        )
+        #expect(report.untried.contains { $0.contains("more combinations") })
+        #expect(!report.items.contains { if case .holds = $0.verdict { true } else { false } })
+    }
+
+    @Test func `what a branch says before another fails tells nobody of the failure`() throws {
+        let talk = "[{ id: hello, notify: { channels: [oncall], message: m } }]"
+        let text = """
+            runbook: sample
+            targets: { brokers: { role: kafka_broker } }
+            steps: [{ id: both, parallel: { branches: { a: [{ id: fix, \(Self.act("[brokers[0]]")) }], b: \(talk) } } }]
+            """
+        let report = try Prover(faults: 1).report(on: text)
+        #expect(report.violated == [Property.aPersonIsTold.text])
+    }
+
+    @Test(arguments: [("/opt/charge", true), ("/opt/other", false)])
+    func `the same script in another step is the same command`(script: String, isBlind: Bool) throws {
+        let run = { (script: String) in
+            "run: { targets: '[brokers[0]]', script: \(script), effect: changes, repeat: never }"
+        }
+        let report = try Self.report("id: one, \(run("/opt/charge")), if_in_doubt: two", "id: two, \(run(script))")
+        #expect(report.violated.contains(Property.nothingIsRepeatedBlindly.text) == isBlind)
+    }
+
+    @Test(arguments: [("kafka", false), ("zookeeper", true)])
+    func `another service brings no broker back`(service: String, isViolated: Bool) throws {
+        let steps = [
+            "id: stop, run: { targets: '[brokers[0]]', service: kafka, do: stop }",
+            "id: start, run: { targets: '[brokers[0]]', service: \(service), do: start }, "
+                + "verify: { tcp: { port: broker }, expect: result.open }",
+        ].map { "  - { \($0) }" }.joined(separator: "\n")
+        let text = Prover.runbook(
+            steps,
+            properties: "  - possible: { ends: succeeded }",
+            head: "  brokers: { role: kafka_broker }"
+        )
+        let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
+        #expect(report.violated.contains("it is possible to end succeeded") == isViolated)
+    }
+
+    @Test func `a pause that nobody can tell is no end`() throws {
+        let report = try Self.report(
+            "id: first, probe: { targets: '[brokers[0]]', ssh: { command: [a] } }",
+            "id: rest, pause: 'duration(steps.first.results[0].stdout)'"
+        )
+        #expect(report.violated.contains(Property.everyPathEnds.text))
+    }
+
+    @Test(arguments: [("", false), ("deadline: 2h", false), ("deadline: 30m", true)])
+    func `only a deadline makes a run end in time whose doubt nobody settles`(deadline: String, holds: Bool) throws {
+        let text = """
+            runbook: sample
+            targets: { brokers: { role: kafka_broker } }
+            \(deadline)
+            properties: [{ every_path: { ends_within: 1h } }]
+            steps: [{ id: one, run: { targets: '[brokers[0]]', command: [a], effect: changes, repeat: never } }]
+            """
+        let verdict = try Prover(faults: 1).report(on: text).items[0].verdict
+        #expect({ if case .holds = verdict { true } else { false } }() == holds)
+    }
+
     @Test func `a gate that the pretend world cannot pass by proves nothing, and that is said`() throws {
         let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
         #expect(report.untried.first == "'ask' (line 8) is never skipped")
@@ -139,7 +238,7 @@ import Testing
         ("int(r.stdout) > parameters.limit", true), ("r.exit_status == parameters.limit", true),
         ("r.exit_status in [3, 4]", true), ("r.exit_status > 7", true),
         ("!(r.stdout in ['a', 'b', 'c', 'd', 'e', 'f']) && r.stdout == 'g'", true),
-        ("int(r.stdout) > parameters.limit * 2", false),
+        ("int(r.stdout) > parameters.limit * 2", true), ("int(r.stdout) == size(brokers) * 100", false),
     ])
     func `an act behind any answer is found, or nothing is proved`(condition: String, isFound: Bool) throws {
         let steps = """

@@ -50,6 +50,7 @@ import Testing
         ("path: [..., hand_over, ...]", "path: expected the step 'hand_over', and there was nothing more"),
         ("path: []", "path: nobody expected 'look'"),
         ("avoids: [start]", "avoids: 'start_each[0]/start' was entered at T+2m10s"),
+        ("avoids: [\"start#1\"]", "avoids: 'start_each[0]/start' was entered"),
         ("commands: []", "commands: nobody expected 'zk3: start zookeeper'"),
         ("commands: [{ zk2: start zookeeper }, ...]", "commands: expected the command 'zk2: start zookeeper'"),
         ("commands: [{ zk3: restart zookeeper }]", "commands: expected the command 'zk3: restart zookeeper'"),
@@ -64,6 +65,11 @@ import Testing
         #expect(!report.isPassed)
         #expect(report.failures.contains { $0.message.hasPrefix(message) }, "\(report.failures.map(\.message))")
         #expect(report.failures.allSatisfy { $0.span.start.line == 9 })
+    }
+
+    @Test func `a run that has not ended has not ended in time`() throws {
+        let report = try Self.run(expecting: "outcome: unfinished, ends_within: 2m", "until: 1m")
+        #expect(report.failures.map(\.message) == ["expected an end within 2m, and it had not ended after 50s"])
     }
 
     // Goal: under a watch each run is held against what is expected, not all of them together, and not the last one alone.

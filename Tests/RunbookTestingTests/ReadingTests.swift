@@ -188,6 +188,19 @@ import Testing
         #expect(diagnostics[4].help == "it is left by granted, denied, unanswered")
     }
 
+    @Test(arguments: [
+        ("start_each[0]/start#2", true), ("start_each/start", true), ("start_each[zk3]/start", false),
+        ("may_i/start", false), ("start#0", false), ("look[1]", false),
+    ])
+    func `a step is named with those that are around it, or not at all`(name: String, isKnown: Bool) throws {
+        let text = """
+            tests: a.yaml
+            cases: [{ case: a, cluster: { zookeeper: 3 }, start: { at: 0s }, expect: { avoids: ["\(name)"] } }]
+            """
+        let file = try #require(Tried.read(SourceFile(path: "x.test.yaml", text: text)).file)
+        #expect(file.problems(against: try Tried.firstRunbook()).isEmpty == isKnown)
+    }
+
     // Goal: one look says everything; who mends an unknown node must not then be told of an unknown step.
     @Test func `what is wrong with a scenario hides neither names nor parameters`() throws {
         let source = MarkedSource(

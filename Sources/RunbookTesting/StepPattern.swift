@@ -1,0 +1,69 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// A step as a test names it: by itself, or with the steps around it. Whoever names no iteration, branch or visit means any.
+struct StepPattern {
+    /// `start[2]#3`.
+    private struct Part {
+        let name: Substring
+        let turn: Substring?
+        let visit: Substring?
+
+        init(_ text: Substring) {
+            let words = text.split(separator: "#", maxSplits: 1, omittingEmptySubsequences: false)
+            self.name = words[0].prefix { $0 != "[" }
+            self.turn = words[0].hasSuffix("]") ? words[0].dropFirst(self.name.count + 1).dropLast() : nil
+            self.visit = words.dropFirst().first
+        }
+
+        func fits(_ other: Part) -> Bool {
+            self.name == other.name && (self.turn == nil || self.turn == other.turn)
+                && (self.visit == nil || self.visit == other.visit ?? "1")
+        }
+
+        func mayFit(_ state: PlanState) -> Bool {
+            guard self.name == state.step.text, self.visit.map({ Int($0) ?? 0 > 0 }) ?? true else {
+                return false
+            }
+            switch state.action {
+            case .forEach: return self.turn.map { Int($0) != nil } ?? true
+            case .parallel(let action):
+                return self.turn.map { turn in action.branches.contains { $0.name == turn } } ?? true
+            default: return self.turn == nil
+            }
+        }
+    }
+
+    /// The lists that stand in a key without being steps.
+    private static let lists: Set<Substring> = ["undo", "on_failure", "finally"]
+
+    private let parts: [Part]
+
+    init(_ text: String) {
+        self.parts = text.split(separator: "/").map(Part.init)
+    }
+
+    /// The steps around it may be left out from the outside in.
+    func fits(_ key: StepKey) -> Bool {
+        let others = Self(key.text).parts
+        return self.parts.count <= others.count
+            && zip(self.parts.reversed(), others.reversed()).allSatisfy { $0.fits($1) }
+    }
+
+    /// Whether the plan has such steps, each right inside the one before.
+    func mayFit(_ plan: Plan) -> Bool {
+        var (candidates, isKnown) = (plan.states.map(\.state), false)
+        for part in self.parts {
+            let found = candidates.filter(part.mayFit)
+            isKnown = !found.isEmpty
+            guard isKnown || Self.lists.contains(part.name) else {
+                return false
+            }
+            candidates = isKnown ? found.flatMap(\.regions).flatMap { plan[$0].states } : plan.states.map(\.state)
+        }
+        return isKnown
+    }
+}
