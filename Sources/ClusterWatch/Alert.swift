@@ -93,7 +93,7 @@ package struct Alert: Hashable, Sendable {
         }
         let shown = self.labels.filter { $0.name != "alertname" }.prefix(Self.labelsShown)
         let list = shown.map { "\($0.name)=\($0.value.prefix(Self.valueShown))" }.joined(separator: ", ")
-        return "\(self.kind.rawValue) \(self.name)" + (list.isEmpty ? "" : " (\(list))")
+        return ("\(self.kind.rawValue) \(self.name)" + (list.isEmpty ? "" : " (\(list))")).printable
     }
 
     private static let labelsShown = 4

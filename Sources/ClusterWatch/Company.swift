@@ -7,8 +7,8 @@ import RunVocabulary
 
 /// The nodes whose failure makes that of a runbook's own a mass failure.
 ///
-/// They are those that it selects; beside a node that it names, all with a role of that one; and all there are for a runbook that selects none and
-/// changes the world all the same.
+/// They are those that it selects. Where it changes the world, all count that have a role of a node which it names, and all there are when it
+/// cannot be told what it is about.
 enum Company: Hashable, Sendable {
     case fixed(Set<NodeName>)
     /// Parameters say which.
@@ -27,17 +27,16 @@ enum Company: Hashable, Sendable {
     }
 
     private static func nodes(of plan: Plan, _ parameters: [String: Fact], _ inventory: Inventory) -> Set<NodeName> {
-        let watched = inventory.nodes.filter { $0.monitor != nil }
-        guard !plan.selections.isEmpty else {
-            let changesTheWorld = plan.states.contains { $0.state.action.acting?.effect.changesTheWorld ?? false }
-            return changesTheWorld ? Set(watched.map(\.name)) : []
+        let own = Set(plan.selectedNodes(parameters: parameters, in: inventory))
+        guard plan.states.contains(where: { $0.state.action.acting?.effect.changesTheWorld ?? false }) else {
+            return own
         }
         var naming = plan
         naming.selections.removeAll { $0.nodes == nil }
-        let roles = Set(
-            naming.selectedNodes(parameters: parameters, in: inventory).flatMap { inventory[$0]?.roles ?? [] }
-        )
-        return Set(plan.selectedNodes(parameters: parameters, in: inventory))
-            .union(watched.filter { !roles.isDisjoint(with: $0.roles) }.map(\.name))
+        let named = naming.selectedNodes(parameters: parameters, in: inventory)
+        let roles = Set(named.flatMap { inventory[$0]?.roles ?? [] })
+        let isAnybody = own.isEmpty || !naming.selections.isEmpty && roles.isEmpty
+        let others = inventory.nodes.filter { $0.monitor != nil && (isAnybody || !roles.isDisjoint(with: $0.roles)) }
+        return own.union(others.map(\.name))
     }
 }

@@ -14,4 +14,5 @@ package struct ConditionMemory: Hashable, Sendable, Codable {
     package var comings: [Instant] = []
     package var enough: Instant?
     package var calledOff: Instant?
+    var episodes: [Episode]?
 }

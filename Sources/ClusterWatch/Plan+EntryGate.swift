@@ -61,7 +61,7 @@ extension Plan {
         return plan
     }
 
-    /// The plan as it may be carried out in a mass failure: no batch and no loop takes several nodes down at once.
+    /// The plan as it may be carried out in a mass failure: no batch, no loop and no two branches take several nodes down at once.
     var oneAtATime: Plan {
         var plan = self
         for (id, state) in self.states where self.holds(in: state, { $0.action.acting?.effect.takesDown ?? false }) {
@@ -72,10 +72,27 @@ extension Plan {
             case .forEach(var action):
                 action.serial = .number(1)
                 plan.regions[id.region.index].states[id.index].action = .forEach(action)
-            case .probe, .wait, .request, .approve, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
+            case .parallel(let action):
+                for branch in action.branches {
+                    plan.takeTurns(in: branch.body)
+                }
+            case .probe, .wait, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: break
             }
         }
         return plan
+    }
+
+    /// An act under a `require` waits until no other is under way, also under one that always holds.
+    private mutating func takeTurns(in region: RegionID) {
+        for (index, state) in self[region].states.enumerated() {
+            if state.action.acting?.effect.takesDown ?? false, state.require == nil {
+                let always = CELExpression.parse("true").0.map { Expression($0, place: state.place) }
+                self.regions[region.index].states[index].require = always
+            }
+            for inner in state.action.regions {
+                self.takeTurns(in: inner)
+            }
+        }
     }
 
     private func freeName(_ name: String) -> StepName {

@@ -24,8 +24,10 @@ extension WatchMachine {
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
         triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
-        if let condition = beginning?.condition {
-            self.tended[Failure(start: start, condition: condition)] = run
+        if let condition = beginning?.condition,
+            let index = self.runbooks.firstIndex(where: { $0.name == start.runbook })
+        {
+            self.runbooks[index].started(run, for: condition, about: start.subject)
         }
         self.remember(triggered)
     }
@@ -99,7 +101,7 @@ extension WatchMachine {
 
     /// A run that began for the same condition, in this life or an earlier one, which has held ever since as far as anybody saw.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
-        self.tended[Failure(firing, of: runbook)]
+        firing.run
             ?? self.runs.first { run in
                 guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
                     return false
@@ -191,7 +193,7 @@ extension WatchMachine {
             // What came after the run was none of its business.
             guard let runbook = self.runbooks.first(where: { $0.name == name }),
                 let holding = runbook.holding.first(where: { $0.subject == start.subject }),
-                holding.since <= after.ended || self.tended[Failure(holding, of: name)] == after.run
+                holding.since <= after.ended || holding.run == after.run
             else {
                 continue
             }
@@ -212,11 +214,5 @@ extension WatchMachine {
             self.decisions[name] = decision
             self.history.add(decision)
         }
-    }
-}
-
-extension WatchMachine.Failure {
-    init(_ firing: WatchedRunbook.Firing, of runbook: String) {
-        self.init(start: .init(runbook: runbook, subject: firing.subject), condition: firing.trigger.condition.text)
     }
 }

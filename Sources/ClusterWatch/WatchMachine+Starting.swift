@@ -27,7 +27,7 @@ extension WatchMachine {
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
-            self.tended[Failure(firing, of: runbook.name)] = run
+            self.runbooks[index].started(run, for: firing.name, about: firing.subject)
             self.planToSeeWhetherItHelped(run)
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)
@@ -78,7 +78,7 @@ extension WatchMachine {
     ) -> Bool {
         let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
             switch asker {
-            case .condition(let firing): (firing.subject, nil, firing.trigger.condition.text)
+            case .condition(let firing): (firing.subject, nil, firing.name)
             case .alert(let waiting): (waiting.concern, waiting, nil)
             }
         var plan = runbook.plan

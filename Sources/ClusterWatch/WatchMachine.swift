@@ -48,8 +48,6 @@ package struct WatchMachine: Hashable, Sendable {
     var alertHoldUntil: [String: Instant] = [:]
     /// Starts that were asked for and not answered.
     var starting: [Start: Beginning] = [:]
-    /// The runs that were started for failures whose end nobody has seen: neither a silence nor a changed file makes another failure of one.
-    var tended: [Failure: RunID] = [:]
     /// When to look whether a run that ended has helped.
     var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
@@ -79,17 +77,11 @@ package struct WatchMachine: Hashable, Sendable {
     struct Beginning: Hashable, Sendable {
         /// The alert that it answers; nothing when a condition asked for it.
         let alert: Alert?
-        /// The condition that asked for it otherwise.
+        /// The name of the condition that asked for it otherwise.
         let condition: String?
         let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
-    }
-
-    /// A condition that holds of a subject.
-    struct Failure: Hashable, Sendable {
-        let start: Start
-        let condition: String
     }
 
     struct Stray: Hashable, Sendable {
@@ -165,12 +157,15 @@ package struct WatchMachine: Hashable, Sendable {
             runbooks.map { runbook in
                 var same = old.first { $0.plan == runbook.plan && $0.parameters == runbook.parameters }
                 same?.objection = runbook.objection
-                guard !isSameView, let same, same.scope == runbook.scope else {
-                    return isSameView ? same ?? runbook : runbook
+                if isSameView, let same {
+                    return same
                 }
                 // Its nodes have to be seen anew; the failure is the same.
                 var heir = runbook
-                heir.inherit(same.memory, until: end)
+                if let same, same.scope == runbook.scope {
+                    heir.inherit(same.memory, until: end)
+                }
+                heir.inheritEpisodes(old.first { $0.name == runbook.name }?.memory ?? [:])
                 return heir
             }
         )
@@ -229,6 +224,7 @@ package struct WatchMachine: Hashable, Sendable {
         let end = isRecent ?? false ? moment + self.settings.staleAfter : nil
         for index in self.runbooks.indices {
             self.runbooks[index].inherit(memory, until: end)
+            self.runbooks[index].inheritEpisodes(end == nil ? [:] : memory)
         }
     }
 
@@ -453,12 +449,6 @@ package struct WatchMachine: Hashable, Sendable {
 
     /// A run whose condition does not hold any more is told so, once; it goes on, since its own looks say whether it must.
     private mutating func tellWhatIsOver() {
-        for failure in self.tended.keys {
-            let runbook = self.runbooks.indices.first { self.runbooks[$0].name == failure.start.runbook }
-            if runbook.map({ self.runbooks[$0].isOver(failure.condition, of: failure.start.subject) }) ?? true {
-                self.tended[failure] = nil
-            }
-        }
         for index in self.runs.indices
         where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
             let run = self.runs[index]

@@ -21,6 +21,10 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let pause: Milliseconds
     /// When its conditions came to hold, where that is counted.
     private var comings = Comings()
+    /// By the places of the conditions.
+    private var episodes: [[Episode]]
+    /// Those of its nodes that are thought to be down.
+    private var down: Set<NodeName> = []
     /// Which triggers have fired and not been acted upon: one for each subject.
     private(set) var fired: [Int] = []
     /// Conditions that have come and may still be called off, and when they came.
@@ -53,6 +57,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.watches = plan.triggers.map(watch)
         self.callOffs = CallOffs(of: plan, watch)
         self.findings = Array(repeating: .quiet, count: self.watches.count)
+        self.episodes = self.watches.map { _ in [] }
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = Company(of: plan, parameters: parameters, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
@@ -156,7 +161,8 @@ package struct WatchedRunbook: Hashable, Sendable {
                 parameters: watch.holding.flatMap { $0.parameters.isEmpty ? nil : $0.parameters },
                 comings: count.moments,
                 enough: count.enough,
-                calledOff: self.calledOff[index]
+                calledOff: self.calledOff[index],
+                episodes: self.episodes[index].isEmpty ? nil : self.episodes[index]
             )
             if known != ConditionMemory() {
                 memory[self.name(of: watch)] = known
@@ -176,6 +182,23 @@ package struct WatchedRunbook: Hashable, Sendable {
             self.calledOff[index] = [known.calledOff, self.calledOff[index]].compactMap { $0 }.max()
             if let moment, let since = known.since {
                 self.watches[index].inherit(since: since, parameters: known.parameters ?? [:], until: moment)
+            }
+        }
+    }
+
+    /// Goes on with the failures that an earlier watch, or the runbook as it was before, had not seen end.
+    mutating func inheritEpisodes(_ memory: [String: ConditionMemory]) {
+        for index in self.watches.indices {
+            let known = memory[self.name(of: self.watches[index])]?.episodes ?? []
+            self.episodes[index] = known.filter { !$0.witnesses.isEmpty && $0.witnesses.isSubset(of: self.scope) }
+        }
+    }
+
+    /// Takes in that a run was started for a condition that fired, by its name.
+    mutating func started(_ run: RunID, for condition: String, about subject: String?) {
+        for index in self.watches.indices where self.name(of: self.watches[index]) == condition {
+            if let place = self.episodes[index].firstIndex(where: { $0.subject == subject }) {
+                self.episodes[index][place].run = run
             }
         }
     }
@@ -215,6 +238,14 @@ package struct WatchedRunbook: Hashable, Sendable {
             self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
         }
         self.callOffs.see(seen, at: moment)
+        if seen.health == HealthModel.Health.down.fact {
+            self.down.insert(seen.node)
+        } else if seen.health == HealthModel.Health.up.fact {
+            self.down.remove(seen.node)
+            for index in self.episodes.indices where !self.episodes[index].isEmpty {
+                self.episodes[index].removeAll { $0.witnesses.contains(seen.node) }
+            }
+        }
         self.isBehind = true
     }
 
@@ -227,7 +258,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.callOffs.clockReached(at: moment)
         for index in self.watches.indices {
             let finding = self.watches[index].clockReached(at: moment)
-            if case .quiet = finding, case .quiet = self.findings[index] {
+            if case .quiet = finding, case .quiet = self.findings[index], self.episodes[index].isEmpty {
                 continue
             }
             self.findings[index] = finding
@@ -240,7 +271,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             switch finding {
             case .fired(let since):
                 let trigger = self.watches[index].trigger
-                let came = since + trigger.holdsFor
+                let came = self.episode(of: index, coming: since + trigger.holdsFor).came
                 // What it had fired for before was something else, and is over.
                 self.spend(index)
                 if self.comings.hold(index, trigger.times, since: came) {
@@ -249,12 +280,26 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .quiet, .unknown, .holding:
                 self.patient[index] = nil
                 self.spend(index)
+                self.episodes[index].removeAll { finding == .quiet || $0.witnesses.isEmpty }
             case .spent: break
             }
         }
         if !self.patient.isEmpty {
             self.endPatience(at: moment)
         }
+    }
+
+    /// The one that a condition which fires goes on with, or a new one.
+    private mutating func episode(of index: Int, coming came: Instant) -> Episode {
+        let subject = self.subject(of: index)
+        // Without a witness nobody could tell whether it ended while the condition held of something else.
+        self.episodes[index].removeAll { $0.witnesses.isEmpty }
+        if let known = self.episodes[index].first(where: { $0.subject == subject }) {
+            return known
+        }
+        let episode = Episode(subject: subject, came: came, witnesses: Set(self.down.sorted().prefix(Episode.limit)))
+        self.episodes[index] = self.episodes[index].suffix(Episode.limit - 1) + [episode]
+        return episode
     }
 
     /// How long what calls a condition off is waited for.
@@ -295,6 +340,10 @@ package struct WatchedRunbook: Hashable, Sendable {
         let parameters: [String: Fact]
         /// What that run is about; nothing when that is all of the runbook.
         let subject: String?
+        /// By which it is known over a change of the runbook.
+        let name: String
+        /// What was started for the same failure before.
+        let run: RunID?
     }
 
     /// Those that wait to be acted upon, the oldest first.
@@ -305,13 +354,15 @@ package struct WatchedRunbook: Hashable, Sendable {
     private func firing(_ place: Int) -> Firing? {
         switch self.findings[place] {
         case .fired(let since), .spent(let since):
-            let watch = self.watches[place]
+            let (watch, subject) = (self.watches[place], self.subject(of: place))
             return Firing(
                 place: place,
                 trigger: watch.trigger,
                 since: since,
                 parameters: watch.parameters,
-                subject: self.subject(of: place)
+                subject: subject,
+                name: self.name(of: watch),
+                run: self.episodes[place].first { $0.subject == subject }?.run
             )
         case .quiet, .unknown, .holding: return nil
         }
@@ -332,13 +383,6 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// The conditions that still hold, whether they were acted upon or not.
     var holding: [Firing] {
         self.watches.indices.compactMap(self.firing)
-    }
-
-    /// Whether it is known that a condition does not hold of the subject, or the runbook has none like it any more.
-    func isOver(_ condition: String, of subject: String?) -> Bool {
-        self.watches.indices.allSatisfy { place in
-            self.watches[place].trigger.condition.text != condition || self.isOver(place, of: subject)
-        }
     }
 
     private func isOver(_ place: Int, of subject: String?) -> Bool {

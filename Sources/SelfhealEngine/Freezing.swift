@@ -64,6 +64,9 @@ package struct AttachedWatch: Sendable {
 
 /// Answers those who freeze and unfreeze.
 struct FreezeDesk: Sendable {
+    /// The reason is repeated wherever something is held back; a longer one is cut, for a freeze must not be refused.
+    private static let longestReason = 1_000
+
     let keeper: FreezeKeeper
     let desk: OperatorDesk
 
@@ -84,7 +87,11 @@ struct FreezeDesk: Sendable {
             if let current {
                 return .refused("it is \(current.text) already; 'selfheal unfreeze' lifts it")
             }
-            let freeze = Freeze(by: person, because: because, since: SystemWallClock().now)
+            let freeze = Freeze(
+                by: person,
+                because: because.prefix(Self.longestReason).printable,
+                since: SystemWallClock().now
+            )
             try await self.keeper.keep(freeze)
             changed(freeze, person)
             return .done(

@@ -37,7 +37,7 @@ struct Margins: Safeguard {
     private func send(_ act: Act, to node: Node, by body: () async -> CommandReport) async -> CommandReport {
         guard act.effectClass.takesDown else {
             let report = await body()
-            if !report.wasNeverSent {
+            if act.effectClass == .starts, !report.wasNeverSent {
                 self.absences.comesBack(node.name)
             }
             return report
@@ -130,7 +130,7 @@ final class Absences: Sendable {
         }
     }
 
-    /// It is started, or something else is done to it that it must be there for.
+    /// It is started.
     func comesBack(_ node: NodeName) {
         self.state.withLock { $0.gone[node] = nil }
     }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ClusterWatch
+import RunCore
 import RunPlan
 import RunTestSupport
 import RunVocabulary
@@ -204,6 +205,34 @@ import Testing
         #expect(sizes == [.number(1)])
     }
 
+    @Test func `branches take turns in a mass failure`() throws {
+        let restart = { (node: Int) in
+            "[{ id: n\(node), run: { targets: '[nodes[\(node)]]', command: [a], effect: restarts } }]"
+        }
+        let plan = try PlanFixture.plan(
+            """
+            runbook: heal
+            targets: { nodes: { role: node } }
+            triggers: [{ condition: "nodes.exists(n, n.health == 'down')", for: 20s }]
+            autonomy: approve
+            mass_failure: true
+            steps: [{ id: both, parallel: { branches: { a: \(restart(0)), b: \(restart(1)) } } }]
+            """
+        )
+        var watching = Watching([plan], down: ["n1", "n2"])
+        watching.wait(.minutes(1))
+        let asked = try #require(watching.launches.first).plan
+        let inventory = Watching.inventory(nodes: 3)
+        var machine = RunMachine(
+            binding: RunBinding(run: "r", plan: asked, parameters: [:], inventory: inventory, requestedBy: "selfheal")
+        )
+        _ = try machine.handle(.started(at: watching.now))
+        let gate = try #require(machine.openGates.first?.gate)
+        let vote = Vote(person: "ada", roles: ["on_call"], decision: .granted, digest: gate.digest, comment: "")
+        let effects = try machine.handle(.voted(gate.step, vote, at: watching.now))
+        #expect(effects.count { if case .act = $0 { true } else { false } } == 1)
+    }
+
     @Test func `a storm about one runbook does not silence another`() throws {
         let settings = Watching.settings { $0.askFrom = [] }
         var watching = Watching(
@@ -228,6 +257,7 @@ import Testing
 
     @Test(arguments: [
         "targets: { one: { nodes: ['${{ parameters.node }}'] } }", "targets: { one: { nodes: [n1] } }", "",
+        "targets: { one: { nodes: ['${{ parameters.node }}:9092'] } }",
     ])
     func `the panic threshold counts all that are like the node that is named`(targets: String) throws {
         let plan = try PlanFixture.plan(
@@ -284,10 +314,70 @@ import Testing
         #expect(Watching([plan], alerts: [Self.alert(1), bare]).launches.count == 1)
     }
 
+    private static let eager = Watching.settings { ($0.cooldown, $0.startsBeforeAsking) = (.zero, 9) }
+
+    /// Lets a node be each of these for a minute, and ends every run that begins.
+    private static func walk(_ node: String, through phases: String, _ watching: inout Watching) {
+        for phase in phases {
+            watching.answer(phase == "?" ? Watching.silence : ["serving": .bool(phase == "+")], from: node)
+            watching.wait(.minutes(1))
+            for run in watching.machine.unended(of: "heal") {
+                watching.send(.runEnded(run.run, .succeeded, at: watching.now))
+            }
+        }
+    }
+
+    @Test func `a node that stays silent does not make all failures one`() throws {
+        var watching = Watching([try Watching.plan()], settings: Self.eager, answers: ["n3": Watching.silence])
+        Self.walk("n1", through: "-+", &watching)
+        Self.walk("n2", through: "-", &watching)
+        #expect(watching.launches.count == 2)
+    }
+
+    @Test(arguments: [("-?-", 0), ("-+-", 1)])
+    func `a silence is no second fall`(phases: String, runs: Int) throws {
+        var watching = Watching([try Watching.plan(trigger: "times: 2 per 30m")], settings: Self.eager)
+        Self.walk("n1", through: phases, &watching)
+        #expect(watching.launches.count == runs)
+    }
+
+    @Test func `the next daemon knows a failure that outlasted a silence`() throws {
+        var watching = Watching([try Watching.plan()], settings: Self.eager)
+        Self.walk("n1", through: "-?-", &watching)
+        let memory: [String: ConditionMemory] = try JSONDecoding.decode(
+            from: JSONEncoding.encode(watching.machine.memory)
+        )
+        var next = Watching(
+            [try Watching.plan()],
+            settings: Self.eager,
+            watchedUntil: watching.now,
+            down: ["n1"],
+            memory: memory,
+            at: watching.now
+        )
+        next.wait(.minutes(1))
+        #expect(watching.launches.count == 1 && next.launches.isEmpty)
+    }
+
+    @Test func `a failure whose place another took for a while is the same`() throws {
+        let plan = try Watching.plan(
+            trigger: "parameters: { node: \"nodes.filter(n, n.health == 'down')[0].name\" }",
+            head: "mass_failure: true\nparameters: { node: { type: string } }"
+        )
+        var watching = Watching([plan], nodes: 9, settings: Self.eager)
+        Self.walk("n3", through: "-", &watching)
+        Self.walk("n1", through: "-+-", &watching)
+        #expect(watching.launches.map { $0.parameters["node"] } == [.string("n3"), .string("n1"), .string("n1")])
+    }
+
+    @Test func `a label cannot write on the terminal of who is asked`() {
+        #expect(Self.alert(1, about: "a\u{1B}\u{202E}\nb").alert.text.contains("a\u{FFFD}\u{FFFD}\u{FFFD}b"))
+    }
+
     // Goal: one failure is healed once, until somebody has seen it end.
     @Test(arguments: ["silence", "edit", "node", "recovery"])
     func `only an end that was seen makes another failure`(between: String) throws {
-        let settings = Watching.settings { ($0.cooldown, $0.startsBeforeAsking) = (.zero, 9) }
+        let settings = Self.eager
         let down: [String: Fact] = ["serving": .bool(false)]
         var watching = Watching([try Watching.plan()], settings: settings, down: ["n1"])
         watching.wait(.minutes(1))

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ClusterWatch
 import Foundation
 import RunCore
 import RunJournal
@@ -10,6 +11,7 @@ import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import Synchronization
 import Testing
 import WorldAdapters
 
@@ -96,7 +98,22 @@ import WorldAdapters
         #expect(knowing == .succeeded)
 
         let line = OperatorLine(configuration: fixture.configuration)
+        let settled = Mutex<[RunID]>([])
+        engine.attach(
+            AttachedWatch(
+                explain: { _ in nil },
+                admit: { _ in nil },
+                blindness: { nil },
+                changed: { _, _ in },
+                settled: { run in settled.withLock { $0.append(run) } },
+                watches: { _ in false },
+                nextRun: { "none" },
+                carryOut: { _ in false }
+            )
+        )
+        #expect(try await engine.knownRuns(of: []).filter(\.hasLeftDoubt).map(\.run) == ["run-1"])
         #expect(try await line.send(self.settle()).isDone, "the engine is at work and takes the word")
+        #expect(settled.withLock { $0 } == ["run-1"], "what waits for that goes on")
         try await engine.create(try self.binding(fixture, run: "run-4"), source: "")
         #expect(try await engine.drive("run-4", observer: Witness()) == .succeeded)
         await engine.close()

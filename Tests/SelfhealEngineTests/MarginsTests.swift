@@ -129,6 +129,19 @@ import Testing
         #expect(ending == .notSent(reason: reason))
     }
 
+    @Test(arguments: [("changes", false), ("starts", true)])
+    func `one that was just stopped counts as gone until it is started`(between: String, isSent: Bool) async throws {
+        let inventory = Self.members(3, role: "zookeeper")
+        let eyes = Eyes(serving: ["zk1": true, "zk2": true, "zk3": true])
+        let margins = Margins(probes: eyes, inventory: inventory, absences: Absences(), partitionsKept: { _ in nil })
+        var ending = Self.done
+        for (effect, node) in [("stops", "zk1"), (between, "zk1"), ("stops", "zk2")] as [(String, NodeName)] {
+            ending = await margins.send(try Self.act(effect, on: inventory).sent(to: node)) { CommandReport(Self.done) }
+                .ending
+        }
+        #expect((ending == Self.done) == isSent)
+    }
+
     @Test func `controllers of Kafka are kept like members of ZooKeeper`() async throws {
         let ending = try await self.send("stops", seeing: ["zk1": true, "zk2": true], role: "kraft_controller")
         #expect(ending != Self.done)

@@ -36,7 +36,7 @@ enum OperatorWord {
                 Terminal.say(answer.text)
                 throw EngineError("")
             }
-            Terminal.output(answer.text)
+            Terminal.output(answer.text.printableLines)
         } catch {
             guard !error.message.isEmpty else {
                 throw ExitCode.answerIsNo

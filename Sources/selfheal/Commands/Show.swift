@@ -102,7 +102,7 @@ struct Show: AsyncParsableCommand {
         case .text:
             let isDriven = StoreStanding(configuration: configuration).engine != nil
             let manner = RunStory.Manner(isBrief: self.brief, isAbsolute: self.absolute, isDriven: isDriven)
-            Terminal.output(story.text(summary, manner))
+            Terminal.output(story.text(summary, manner).printableLines)
         }
         if let problem = story.problem {
             Terminal.say("the journal contradicts the plan: \(problem)")

@@ -58,7 +58,7 @@ struct ProbeFindings {
     private static func words(for name: String, _ fact: Fact) -> String {
         switch fact {
         case .bool(let holds): holds ? name : "not \(name)"
-        case .string(let text): "\(name) \(Terminal.printable(text.shortened(to: self.textLimit)))"
+        case .string(let text): "\(name) \(text.shortened(to: self.textLimit).printable)"
         default: "\(name) \(fact.text)"
         }
     }

@@ -56,7 +56,7 @@ final class ProgressPrinter: RunObserver {
         let name = host?.text ?? ""
         let margin = String(repeating: " ", count: max(1, 14 - name.count)) + name
         for line in lines {
-            Terminal.say("\(margin) │ \(Terminal.printable(line.prefix(Self.longestLine)))")
+            Terminal.say("\(margin) │ \(line.prefix(Self.longestLine).printable)")
         }
     }
 
@@ -69,7 +69,7 @@ final class ProgressPrinter: RunObserver {
             return told.map { line in
                 let start = state.startedAt ?? line.at
                 state.startedAt = start
-                return self.coloured(line.text(since: start), line.weight)
+                return self.coloured(line.text(since: start).printableLines, line.weight)
             }
         }
         guard !self.isQuiet else {

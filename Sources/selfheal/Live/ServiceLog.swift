@@ -20,7 +20,7 @@ struct LogText: Sendable {
         switch self.format {
         case .json: return entry.json
         case .text:
-            let line = "\(CalendarText.utc(entry.at))  \(Terminal.printable(entry.message))"
+            let line = "\(CalendarText.utc(entry.at))  \(entry.message.printable)"
             guard self.usesColour, entry.level != .info else {
                 return line
             }

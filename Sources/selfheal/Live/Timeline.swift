@@ -180,7 +180,7 @@ struct Timeline {
             let left = lines.count - self.outputLines
             let more = left > 0 ? ["… \(left) more before; --format json has them"] : []
             let shown = more + lines.suffix(self.outputLines).map { String($0).shortened(to: self.outputWidth) }
-            return shown.map { Line(at: at, weight: .detail, text: "│ \(Terminal.printable($0))") }
+            return shown.map { Line(at: at, weight: .detail, text: "│ \($0.printable)") }
         }
     }
 
