@@ -24,21 +24,30 @@ struct StepPattern {
                 && (self.visit == nil || self.visit == other.visit ?? "1")
         }
 
+        /// As keys write it.
+        private static func isNumber(_ text: Substring, from least: Int) -> Bool {
+            Int(text).map { $0 >= least && "\($0)" == text } ?? false
+        }
+
+        func regions(of state: PlanState) -> [RegionID] {
+            guard case .parallel(let action) = state.action, let turn = self.turn else {
+                return state.regions
+            }
+            return action.branches.filter { $0.name == turn }.map(\.body)
+        }
+
         func mayFit(_ state: PlanState) -> Bool {
-            guard self.name == state.step.text, self.visit.map({ Int($0) ?? 0 > 0 }) ?? true else {
+            guard self.name == state.step.text, self.visit.map({ Self.isNumber($0, from: 1) }) ?? true else {
                 return false
             }
             switch state.action {
-            case .forEach: return self.turn.map { Int($0) != nil } ?? true
+            case .forEach: return self.turn.map { Self.isNumber($0, from: 0) } ?? true
             case .parallel(let action):
                 return self.turn.map { turn in action.branches.contains { $0.name == turn } } ?? true
             default: return self.turn == nil
             }
         }
     }
-
-    /// The lists that stand in a key without being steps.
-    private static let lists: Set<Substring> = ["undo", "on_failure", "finally"]
 
     private let parts: [Part]
 
@@ -59,10 +68,15 @@ struct StepPattern {
         for part in self.parts {
             let found = candidates.filter(part.mayFit)
             isKnown = !found.isEmpty
-            guard isKnown || Self.lists.contains(part.name) else {
-                return false
-            }
-            candidates = isKnown ? found.flatMap(\.regions).flatMap { plan[$0].states } : plan.states.map(\.state)
+            let regions =
+                switch RegionRole(rawValue: String(part.name)) {
+                case _ where isKnown: found.flatMap(part.regions).map { plan[$0] }
+                // What undoes a step has its key.
+                case .undo: plan.regions.contains { $0.role == .undo } ? plan.regions : []
+                case let list? where list == .onFailure || list == .finally: plan.regions.filter { $0.role == list }
+                default: [PlanRegion]()
+                }
+            candidates = regions.flatMap(\.states)
         }
         return isKnown
     }

@@ -10,6 +10,7 @@ import Glibc
 /// It watches their folders: editors write a new file and rename it over the old one, after which a watch of the old one sees nothing.
 struct FileWatch {
     private let descriptor: Int32
+    private let ending: String?
     /// The files in each watched folder, by the folder's number.
     private var files: [Int32: [String]] = [:]
 
@@ -18,7 +19,9 @@ struct FileWatch {
     /// A file that changes all the time is still looked at.
     private static let roundLimit = 20
 
-    init(_ files: [String]) throws {
+    /// Files with the ending count, too, that come to lie beside these.
+    init(_ files: [String], andNewOnesEndingIn ending: String? = nil) throws {
+        self.ending = ending
         self.descriptor = inotify_init1(Int32(IN_CLOEXEC))
         guard self.descriptor >= 0 else {
             throw Self.failure("cannot watch files")
@@ -73,6 +76,9 @@ struct FileWatch {
                 let text = String(decoding: name, as: UTF8.self)
                 for file in self.files[event.wd] ?? [] where file == text || file.hasSuffix("/\(text)") {
                     changed.insert(file)
+                }
+                if self.ending.map(text.hasSuffix) ?? false {
+                    changed.insert(text)
                 }
                 offset += header + Int(event.len)
             }

@@ -100,6 +100,24 @@ extension IntegrationTests {
             #expect(report?["never_walked"] as? Int == 0)
         }
 
+        @Test func `a runbook that is called, and a new file of tests, are watched, too`() async throws {
+            try await Self.inFolder { folder in
+                _ = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
+                let caller = Self.runbook.replacing("pause: 1s", with: "call: { runbook: inner.yaml }")
+                _ = try Selfheal.write(caller, "pause.yaml", in: folder)
+                let inner = "runbook: inner\nsteps: [{ id: rest, pause: 1s }]\n"
+                _ = try Selfheal.write(inner, "inner.yaml", in: folder)
+                let life = try Running(["test", "--watch", "\(folder)"])
+                try await life.says("watching 3 files")
+                _ = try Selfheal.write(inner + "# changed\n", "inner.yaml", in: folder)
+                try await life.says("watching 3 files", times: 2)
+                _ = try Selfheal.write(Self.tests("failed"), "more.test.yaml", in: folder)
+                try await life.says("watching 4 files")
+                life.signal(SIGKILL)
+                #expect(try await life.end().output.contains("1 failed"))
+            }
+        }
+
         @Test func `tests are run again when the runbook changes`() async throws {
             try await Self.inFolder { folder in
                 let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)

@@ -190,7 +190,8 @@ import Testing
 
     @Test(arguments: [
         ("start_each[0]/start#2", true), ("start_each/start", true), ("start_each[zk3]/start", false),
-        ("may_i/start", false), ("start#0", false), ("look[1]", false),
+        ("may_i/start", false), ("start#0", false), ("look[1]", false), ("finally/look", false), ("undo/look", false),
+        ("start_each[01]/start", false),
     ])
     func `a step is named with those that are around it, or not at all`(name: String, isKnown: Bool) throws {
         let text = """

@@ -45,7 +45,7 @@ final class DemoWatch: Sendable {
             runbooks: [runbook],
             surroundings: WatchDaemon.Surroundings(
                 log: { entry in
-                    Terminal.say("[watch] \(Terminal.printable(entry.message))")
+                    Terminal.say("[watch] \(entry.message.printable)")
                     continuation.yield(entry)
                 },
                 observer: { _ in ProgressPrinter(isQuiet: false) },

@@ -51,17 +51,18 @@ struct TestCommand: ParsableCommand {
     }
 
     func run() throws {
-        let files = try self.files()
+        var files = try self.files()
         let first = self.test(files)
         guard self.watch else {
             try self.exit(by: first)
             return
         }
-        var watch = try FileWatch(first.watched)
+        var watch = try FileWatch(first.watched, andNewOnesEndingIn: TestFiles.ending)
         var last = first
         while true {
             Terminal.say("\nwatching \(last.watched.count.counted("file")); Ctrl-C ends it")
             try watch.nextChange()
+            files = (try? self.files()) ?? files
             last = self.test(files)
             try watch.add(last.watched)
         }
@@ -110,7 +111,7 @@ struct TestCommand: ParsableCommand {
     private func test(_ path: String, _ round: inout Round) {
         round.watched.append(path)
         let loaded = LoadedTests.load(path)
-        round.watched += [loaded.runbook].compactMap { $0 }.filter { !round.watched.contains($0) }
+        round.watched += ([loaded.runbook].compactMap { $0 } + loaded.called).filter { !round.watched.contains($0) }
         var files = loaded.files
         var diagnostics = loaded.diagnostics
         if let tests = loaded.tests, let plan = loaded.plan {
@@ -188,6 +189,8 @@ struct LoadedTests {
     var tests: TestFile?
     /// The runbook's path, as far as the tests name one.
     var runbook: String?
+    /// The paths of the runbooks that it calls.
+    var called: [String] = []
     var plan: Plan?
 
     static func load(_ path: String) -> LoadedTests {
@@ -213,6 +216,7 @@ struct LoadedTests {
         loaded.runbook = runbook
         let file = RunbookFile.load(runbook)
         loaded.plan = file.plan
+        loaded.called = file.files.map(\.path).filter { $0 != runbook }
         if let plan = file.plan, loaded.tests == nil, let draft {
             // Nothing is run, so that everything is said now.
             loaded.diagnostics = (loaded.diagnostics + draft.mistakes(against: plan)).inSourceOrder()
