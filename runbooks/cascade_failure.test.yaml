@@ -31,6 +31,13 @@ cases:
       path: [look, ..., announce, done]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
 
+  - case: the broker that fell last has the only replicas in sync, and those before it make nothing better
+    cluster: { zookeeper: 3, brokers: 3 }
+    timeline: [{ at: 1s, kill: kafka1 }, { at: 2s, kill: kafka2 }, { at: 3s, kill: kafka3 }]
+    expect:
+      outcome: succeeded
+      commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }]
+
   - case: a blip is no cascade
     start: on_trigger
     monitors: { every: 5s }

@@ -136,7 +136,8 @@ steps:
 
       # Time for log recovery after an unclean shutdown, and for the first partitions to get better by it. Where
       # every broker has a replica of everything, the last but one leaves them all under-replicated: then more of them have as many as they
-      # must ('at_min_isr').
+      # must ('at_min_isr'). A partition stays offline until the replica is back that was last in sync, which may be the last to be started:
+      # while any is offline, it is enough that nothing gets worse.
       - id: broker_recovers
         title: It takes connections, answers, and partitions get better by it
         wait:
@@ -148,7 +149,7 @@ steps:
             || !steps.replication_before.succeeded
             || steps.replication_before.results.filter(r, r.answered)
             .all(b, result.offline <= b.offline && result.under_replicated <= b.under_replicated
-            && (result.offline < b.offline || result.under_replicated < b.under_replicated
+            && (b.offline > 0 || result.under_replicated < b.under_replicated
             || result.at_min_isr > b.at_min_isr)))
           every: 10s
           consecutive: 3

@@ -6,7 +6,9 @@ package import RunVocabulary
 
 /// What an act does to the process that makes its node a member or a broker, for the worlds that are pretended.
 extension Act {
-    private static let serviceOfRole = ["zookeeper": "zookeeper", "kafka_broker": "kafka"]
+    private static let serviceOfRole = [
+        "zookeeper": "zookeeper", "kafka_broker": "kafka", "kraft_controller": "kafka_controller",
+    ]
 
     /// The services of which it is a command, as the inventory spells them, and which.
     package func services(in inventory: Inventory) -> [(name: String, verb: ServiceVerb)] {
@@ -22,7 +24,7 @@ extension Act {
 
     /// Whether it starts or stops another service than the node's own: `zookeeper` on a member, `kafka` on a broker.
     ///
-    /// Where the node's own has another name, nobody can tell, and every service counts as that.
+    /// Where the node's own has another name, nobody can tell, and every service counts as that; so does one with a like name.
     package func isBesideTheNode(in inventory: Inventory) -> Bool {
         guard [.starts, .stops, .restarts].contains(self.effectClass), let node = self.target.flatMap({ inventory[$0] })
         else {
@@ -35,7 +37,7 @@ extension Act {
             return false
         }
         let names = self.services(in: inventory).map(\.name)
-        return !names.isEmpty && !names.contains(where: own.contains)
+        return !names.isEmpty && !names.contains { name in own.contains { name.contains($0) || $0.contains(name) } }
     }
 
     package func effectOnNode(in inventory: Inventory) -> EffectClass {

@@ -445,7 +445,7 @@ package struct PlanPreview: Sendable {
     // MARK: Time
 
     /// How long a target's command may be given to end once its time is up.
-    private static let stopping = Milliseconds.seconds(15)
+    package static let stopping = Milliseconds.seconds(15)
 
     /// The longest that one target can take, with all attempts.
     private func longest(

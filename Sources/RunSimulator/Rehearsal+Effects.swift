@@ -55,7 +55,13 @@ extension Rehearsal {
         if underWay.happens {
             self.world.complete(underWay.act)
         }
-        self.handle(.ended(effect, underWay.report, at: self.now))
+        var report = underWay.report
+        if let target = underWay.act.target, underWay.act.effectClass.changesTheWorld, !report.wasNeverSent,
+            self.world.isCut(target)
+        {
+            report = CommandReport(.inDoubt(reason: "the connection to \(target) broke"))
+        }
+        self.handle(.ended(effect, report, at: self.now))
     }
 
     private mutating func stop(_ effect: EffectID) {
@@ -65,7 +71,7 @@ extension Rehearsal {
         underWay.report = CommandReport(.stopped)
         underWay.happens = false
         self.acts[effect] = underWay
-        let moment = self.now + self.generator.length(in: self.scenario.durations.command)
+        let moment = self.now + min(self.generator.length(in: self.scenario.durations.command), PlanPreview.stopping)
         self.queue.add(.ends(effect), at: moment)
     }
 

@@ -141,15 +141,16 @@ extension SimulatedWorld {
         guard process.phase == .up else {
             return ["answered": .bool(false), "serving": .bool(false), "problem": .string("")]
         }
-        let site = self.group.site(self.group.brokers[index].datacenter)
+        let site = self.group.brokers[index].datacenter
         var facts: [String: Fact] = [
             "answered": .bool(true), "serving": .bool(true), "problem": .string(""),
-            "controller": .bool(site.controller == self.group.brokers[index].name), "latency": .span(Milliseconds(3)),
+            "controller": .bool(self.group.controller(in: site) == self.group.brokers[index].name),
+            "latency": .span(Milliseconds(3)),
             "cluster_id": .string(self.cluster.id), "broker_id": .int(Int64(index + 1)),
-            "alive_brokers": .int(Int64(site.brokers.count { $0.process.isLively })),
+            "alive_brokers": .int(Int64(self.group.lively(in: site).count)),
         ]
         if asked.contains(.replication) {
-            let health = site.health
+            let health = self.group.health(in: site)
             facts["under_replicated"] = .int(Int64(health.underReplicated))
             facts["offline"] = .int(Int64(health.offline))
             facts["at_min_isr"] = .int(Int64(health.atLeastInSync))

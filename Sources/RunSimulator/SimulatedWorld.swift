@@ -58,11 +58,8 @@ package struct SimulatedWorld: Sendable {
         self.answers = scenario.answers
         for place in cutOff.compactMap({ self.place(of: $0) }) {
             self.change(place) { $0.isCut = true }
-            if case .broker(let index) = place {
-                self.group.brokers[index].isInSync = false
-                self.plan(.brokerCaughtUp(index: index, life: 0), after: self.durations.catchUp)
-            }
         }
+        self.group.shrink()
         self.ensemble.begin()
         self.settle()
         self.notes = []
@@ -111,8 +108,7 @@ package struct SimulatedWorld: Sendable {
                 self.finishStart(ofBroker: index)
             }
         case .brokerCaughtUp(let index, let life):
-            if self.group.brokers[index].process.life == life {
-                self.group.catchUp(index)
+            if self.group.brokers[index].process.life == life, self.group.catchUp(index) {
                 self.note("\(self.group.brokers[index].name) has caught up: \(self.replicationText)")
             }
         case .ensemble(let plan):
@@ -129,24 +125,26 @@ package struct SimulatedWorld: Sendable {
 
     private mutating func finishStart(ofBroker index: Int) {
         let name = self.group.brokers[index].name
-        guard self.cluster.members.isEmpty || self.ensemble.hasQuorum else {
+        if let lack = self.lackOfLeaders {
             self.group.brokers[index].process.enter(.down)
-            self.note("\(name) gives up: ZooKeeper has no quorum")
-            return
-        }
-        guard self.controllers.isEmpty || self.controllers.leader(self.hosts) != nil else {
-            self.group.brokers[index].process.enter(.down)
-            self.note("\(name) gives up: the controllers have no leader")
+            self.note("\(name) gives up: \(lack)")
             return
         }
         self.group.brokers[index].process.enter(.up)
         self.note("\(name) takes connections: \(self.replicationText)")
-        let change = Change.brokerCaughtUp(index: index, life: self.group.brokers[index].process.life)
-        self.plan(change, after: self.durations.catchUp)
+    }
+
+    /// Why no broker can register and no ISR change, if that is so.
+    private var lackOfLeaders: String? {
+        guard self.cluster.members.isEmpty || self.ensemble.hasQuorum else {
+            return "ZooKeeper has no quorum"
+        }
+        return self.controllers.isEmpty || self.controllers.leader(self.hosts) != nil
+            ? nil : "the controllers have no leader"
     }
 
     private var replicationText: String {
-        let health = self.group.health
+        let health = self.group.health()
         return "\(health.underReplicated) partitions under-replicated, \(health.offline) offline"
     }
 
@@ -169,6 +167,14 @@ package struct SimulatedWorld: Sendable {
         self.record(notes, [])
         for index in self.hosts.contains(where: \.hasLostLog) ? self.controllers.catchingUp(self.hosts) : [] {
             self.hosts[index].hasLostLog = false
+        }
+        if self.group.mayShrink, self.lackOfLeaders == nil {
+            self.group.shrink()
+        }
+        for index in self.group.idlers {
+            let life = self.group.brokers[index].process.life
+            self.group.brokers[index].catchingUp = life
+            self.plan(.brokerCaughtUp(index: index, life: life), after: self.durations.catchUp)
         }
     }
 
@@ -197,6 +203,10 @@ package struct SimulatedWorld: Sendable {
         }
     }
 
+    func isCut(_ node: NodeName) -> Bool {
+        self.place(of: node).map { self.process(at: $0).isCut } ?? false
+    }
+
     mutating func change(_ place: Place, _ body: (inout PretendProcess) -> Void) {
         switch place {
         case .member(let index): body(&self.ensemble.members[index].process)
@@ -223,16 +233,13 @@ package struct SimulatedWorld: Sendable {
 
     mutating func stop(_ place: Place) {
         self.change(place) { $0.enter(.down) }
-        if case .broker(let index) = place {
-            self.group.brokers[index].isInSync = false
-        }
     }
 
     mutating func wipe(_ place: Place) {
         self.stop(place)
         switch place {
         case .member(let index): self.ensemble.members[index].tree = nil
-        case .broker(let index): self.group.brokers[index].isEmptied = true
+        case .broker(let index): self.group.empty(index)
         case .host(let index): self.hosts[index].hasLostLog = self.controllers.isMember(index)
         }
     }

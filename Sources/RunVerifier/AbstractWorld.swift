@@ -63,9 +63,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(2, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a member: it holds data.
-    ///
-    /// Of a broker: it is in sync.
+    /// Of a member.
     var holdsData: Bool {
         get { self.field(3, 1) == 1 }
         set { self.set(3, 1, to: newValue ? 1 : 0) }
@@ -77,7 +75,7 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(4, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a broker or a KRaft controller, in the same place: its disk was emptied, and it has not caught up since.
+    /// Of a KRaft controller, in the same place: its disk was emptied, and it has not caught up since.
     var isEmptied: Bool {
         get { self.isForked }
         set { self.isForked = newValue }
@@ -90,6 +88,12 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
     }
 
     static let lastEpoch: UInt16 = 3
+
+    /// Of a broker, in the same place: whether its replica has left the ISR of the partition in which it is the first, second or third.
+    subscript(isBehind rank: Int) -> Bool {
+        get { self.field(5 + UInt16(rank), 1) == 1 }
+        set { self.set(5 + UInt16(rank), 1, to: newValue ? 1 : 0) }
+    }
 
     /// How much of what was written before the run it contains: nothing, all but the last, all.
     var content: UInt16 {

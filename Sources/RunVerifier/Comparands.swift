@@ -21,6 +21,8 @@ struct Comparands: Sendable {
         var isParsed = false
         /// Whether it is the size of something in it that counts.
         var isCounted = false
+        /// Whether something is done to a field that cannot be undone to what it is compared with.
+        var isUnsolved = false
         /// The term is `factor` times its field, and `summand` more.
         var factor = 1.0
         var summand = 0.0
@@ -53,6 +55,14 @@ struct Comparands: Sendable {
     /// Each comparison, and each call of a function, in which one of the fields has a part.
     func comparisons(of fields: Set<String>) -> [Term] {
         self.comparisons.filter { !$0.fields.isDisjoint(with: fields) }
+    }
+
+    /// Those of one expression.
+    func comparisons(in expression: Expression) -> [Term] {
+        var own = self
+        own.comparisons = []
+        _ = own.term(expression.cel.root)
+        return own.comparisons
     }
 
     /// All of those in one; nothing where there is none.
@@ -123,6 +133,7 @@ struct Comparands: Sendable {
         case .call(let call):
             var term = Term(joining: node.children.map { self.term($0, locals) })
             term.isParsed = term.isParsed || ["int", "uint", "double"].contains(call.name)
+            term.isUnsolved = term.isUnsolved || call.name.hasPrefix("math.")
             term.isCounted = term.isCounted || call.name == "size"
             self.comparisons.append(term)
             return term
@@ -143,6 +154,9 @@ struct Comparands: Sendable {
     private mutating func select(_ field: String, of operand: CELNode, _ locals: [String: Term]) -> Term {
         if case .global(let name) = operand.kind, name == "parameters" || name == "settings" {
             return self.named["\(name).\(field)"] ?? Term()
+        }
+        if case .global("steps") = operand.kind {
+            return Term()
         }
         var term = self.term(operand, locals)
         term.fields.insert(field)
@@ -178,6 +192,8 @@ extension Comparands.Term {
             if self.fields.isEmpty {
                 (self.factor, self.summand) = (term.factor, term.summand)
             }
+            let isOtherwise = !term.fields.isEmpty && (self.factor, self.summand) != (term.factor, term.summand)
+            self.isUnsolved = self.isUnsolved || term.isUnsolved || isOtherwise
             self.fields.formUnion(term.fields)
             self.numbers.formUnion(term.numbers)
             for word in term.words where !self.words.contains(word) {
@@ -207,7 +223,10 @@ extension Comparands.Term {
         case (.multiply, let number?, _), (.multiply, _, let number?):
             (term.factor, term.summand) = (term.factor * number, term.summand * number)
         case (.divide, _, let number?): (term.factor, term.summand) = (term.factor / number, term.summand / number)
-        default: return Self(joining: [self, other])
+        default:
+            term = Self(joining: [self, other])
+            // Lists and texts are added, too, and stay what they were.
+            term.isUnsolved = term.isUnsolved || symbol != .add || term.isParsed
         }
         return term
     }

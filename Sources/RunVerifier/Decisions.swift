@@ -12,6 +12,8 @@ import RunVocabulary
 struct Decisions: Sendable {
     /// Steps at which a run waited for a person to settle what is in doubt.
     var doubted: Set<StepName> = []
+    /// Services that were started or stopped and did nothing to their nodes.
+    var otherServices: Set<String> = []
     private var skipped: Set<StepName> = []
     /// By `choose`: the words by which the run told of each branch that it took.
     private var chosen: [StepName: Set<String>] = [:]
@@ -27,6 +29,7 @@ struct Decisions: Sendable {
     }
 
     mutating func formUnion(_ other: Decisions) {
+        self.otherServices.formUnion(other.otherServices)
         self.doubted.formUnion(other.doubted)
         self.skipped.formUnion(other.skipped)
         self.chosen.merge(other.chosen) { $0.union($1) }

@@ -317,7 +317,7 @@ struct DeskCard: Sendable {
                 self.addEnding(ending, act, index, setting, price: Luck.fault, needs: needs)
             }
         }
-        return setting.rules.neighbours(of: target.map { [$0] } ?? [], asksCluster: false)
+        return setting.neighbours(of: act)
     }
 
     private mutating func addEnding(

@@ -24,13 +24,22 @@ struct FixedReadings {
     private static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
     private static let partitionCounts: Set<String> = ["under_replicated", "offline", "at_min_isr", "under_min_isr"]
 
+    /// Those that are tried around the numbers that they are compared with.
+    private static let numbers: Set<String> = [
+        "lag_seconds", "lag_messages", "exit_status", "status", "days_left", "value", "pods", "ready_pods", "restarts",
+    ]
+
     /// Of the largest cluster of brokers, which has one for each of them.
     private let partitions: Int
 
     /// The names that something is decided by; other variables only stand in texts.
     private let names: Set<String>
 
-    init(_ plan: Plan, _ inventory: Inventory) {
+    private let comparands: Comparands
+
+    init(_ plan: Plan, _ binding: RunBinding) {
+        let inventory = binding.inventory
+        self.comparands = Comparands(binding)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.roles.contains("kafka_broker") }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
@@ -38,7 +47,31 @@ struct FixedReadings {
 
     /// In words, sorted.
     func read(by state: PlanState) -> [String] {
-        Set(Self.deciding(in: state, self.names.contains).flatMap { self.read(in: $0.cel.root) }).sorted()
+        let expressions = Self.deciding(in: state, self.names.contains)
+        let compared = expressions.flatMap(self.comparands.comparisons).compactMap(self.shortcoming)
+        return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared).sorted()
+    }
+
+    /// Why the values that are tried may not tell a comparison's two ways apart.
+    private func shortcoming(of comparison: Comparands.Term) -> String? {
+        let (fields, most) = (comparison.fields, comparison.numbers.max() ?? 0)
+        if let field = fields.intersection(Self.partitionCounts).min(), most >= Double(max(self.partitions, 1)),
+            !comparison.isCounted
+        {
+            return "'\(field)', which is never above \(self.partitions)"
+        }
+        if fields.contains("node_count"), most >= Double(WorldRules.znodes) {
+            return "'node_count', which is never above \(WorldRules.znodes)"
+        }
+        if fields.isSuperset(of: ["values", "labels"]) {
+            return "the labels of a series, which has none"
+        }
+        if fields.contains("not_ready"), !comparison.words.isEmpty {
+            return "the names of pods, which are not varied"
+        }
+        let numbers = comparison.isParsed ? Self.numbers.union(Oracle.textFields) : Self.numbers
+        let field = comparison.isUnsolved ? fields.intersection(numbers).min() : nil
+        return field.map { "arithmetic on '\($0)', of which it cannot be told where it turns" }
     }
 
     private static func deciding(in state: PlanState, _ counts: (_ variable: String) -> Bool) -> [Expression] {
@@ -56,15 +89,6 @@ struct FixedReadings {
         var found = node.children.flatMap(self.read)
         if let field = Self.field(node), Self.constants.contains(field) {
             found.append("'\(field)', which is not varied")
-        }
-        if case .binary(_, let left, let right) = node.kind {
-            for (count, other) in [(left, right), (right, left)] {
-                if let field = Self.field(count), Self.partitionCounts.contains(field),
-                    case .literal(.int(let number)) = other.kind, number >= max(self.partitions, 1)
-                {
-                    found.append("'\(field)', which is never above \(self.partitions)")
-                }
-            }
         }
         return found
     }

@@ -27,15 +27,19 @@ struct Oracle: Sendable {
         let named = (comparands.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
-        self.lags = Self.lags(around: comparands.everything(about: "lag_seconds", "lag_messages"))
+        self.lags = Self.lags(comparands.comparisons(of: ["lag_seconds", "lag_messages"]))
         self.readings = OracleReadings(comparands)
         self.texts = Self.texts(comparands.comparisons(of: Self.textFields), prints)
     }
 
     private static func texts(_ comparisons: [Comparands.Term], _ prints: [String]) -> [String] {
         let parsed = comparisons.filter(\.isParsed)
-        let numbers = parsed.isEmpty ? [] : OracleReadings.wholeCuts(around: Comparands.Term(joining: parsed))
-        let words = comparisons.flatMap(\.words) + numbers.map { "\($0)" }
+        let compared = Comparands.Term(joining: parsed)
+        let numbers =
+            compared.numbers.allSatisfy { $0 == $0.rounded() }
+            ? OracleReadings.wholeCuts(around: compared).map { "\($0)" }
+            : OracleReadings.cuts(around: compared).map { $0 == $0.rounded() ? "\(Int64(exactly: $0) ?? 0)" : "\($0)" }
+        let words = comparisons.flatMap(\.words) + (parsed.isEmpty ? [] : numbers)
         var texts = [""]
         // What a text is split at is no text.
         for text in prints + words.filter({ $0.contains { $0.isLetter || $0.isNumber } }) where !texts.contains(text) {
@@ -72,12 +76,16 @@ struct Oracle: Sendable {
         }
     }
 
-    /// None, one between any two thresholds, and one above them all.
-    private static func lags(around compared: Comparands.Term?) -> [Int64] {
-        guard let thresholds = compared?.wholeNumbers.filter({ $0 >= 0 }) else {
-            return [0]
+    /// None, one between any two thresholds, and one above them all; a threshold itself where it may be told from what is below it.
+    private static func lags(_ comparisons: [Comparands.Term]) -> [Int64] {
+        let thresholds = comparisons.flatMap(\.wholeNumbers).filter { $0 >= 0 }
+        guard !thresholds.isEmpty else {
+            return comparisons.isEmpty ? [0] : [0, Self.largeLag]
         }
-        return [0] + (thresholds.isEmpty ? [Self.largeLag] : thresholds.map { $0 + 1 })
+        let exact =
+            comparisons.filter { !$0.isOrder }.flatMap(\.wholeNumbers)
+            + thresholds.filter { one in thresholds.count { $0 == one } > 1 }
+        return Set([0] + thresholds.map { $0 + 1 } + exact.filter { $0 > 0 }).sorted()
     }
 
     /// 0 and 1, those that a condition names, and one that none does.

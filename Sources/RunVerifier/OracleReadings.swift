@@ -151,7 +151,7 @@ struct OracleReadings: Sendable {
     }
 
     /// Each number that the conditions name, and one below, above and between any two: all that comparisons can tell apart.
-    private static func cuts(around compared: Comparands.Term?) -> [Double] {
+    static func cuts(around compared: Comparands.Term?) -> [Double] {
         guard let sorted = compared?.numbers.union([0]).sorted() else {
             return [0]
         }

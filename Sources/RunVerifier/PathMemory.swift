@@ -13,9 +13,12 @@ struct PathMemory: Hashable, Sendable {
         var target: NodeName?
         /// Scripts all have one summary: those of two steps are one command if text and variables are the same.
         var script: Act.Command?
+        /// The steps around it that are named together with others: it may still be running.
+        var together: [StepName]
 
         init(_ act: Act, _ rules: PropertyRules) {
             (self.step, self.summary, self.target) = (rules.places.step(act.step), act.summary, act.target)
+            self.together = rules.places.steps(act.step).filter(rules.isNamedTogether)
             self.script = if case .script = act.command { act.command } else { nil }
         }
 
@@ -68,7 +71,7 @@ struct PathMemory: Hashable, Sendable {
         guard live.canAct else {
             return
         }
-        for doubt in self.doubts where rules.canRepeat(doubt.step, live) {
+        for doubt in self.doubts where rules.canRepeat(doubt.step, live) || !doubt.together.isEmpty {
             fingerprint.mix(doubt.step.text)
             fingerprint.mix(doubt.summary)
             fingerprint.mix(doubt.target?.text ?? "")
@@ -251,12 +254,20 @@ struct PathMemory: Hashable, Sendable {
                 }
             case .neverTogether(let pair):
                 let mine = pair.filter { steps.contains($0) }
-                let others = pair.filter { self.underWay.contains($0) }
+                let others = pair.filter { step in
+                    self.underWay.contains(step) || self.doubts.contains { $0.together.contains(step) }
+                }
                 let isClash =
                     pair.first == pair.last
                     ? !mine.isEmpty && !others.isEmpty : mine.contains { own in others.contains { $0 != own } }
                 if isClash, let other = others.first {
-                    findings.append(Finding(property: .own(index), text: "'\(other)' was under way"))
+                    findings.append(
+                        Finding(
+                            property: .own(index),
+                            text:
+                                "'\(other)' was \(self.underWay.contains(other) ? "under way" : "in doubt, and may have been under way")"
+                        )
+                    )
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
                 .everyPathPasses, .afterInDoubt, .possible:

@@ -70,10 +70,12 @@ extension VerificationReport {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }
         if let length = self.worstInDoubt, self.boundless == nil {
+            lines.append("in doubt  a run that waits for a person \(TimeBound.words(inDoubt: length))")
+        }
+        if case let services = self.exploration.decisions.otherServices, !services.isEmpty {
+            let names = services.sorted().map { "'\($0)'" }.joined(separator: ", ")
             lines.append(
-                length == PlanPreview.endless
-                    ? "in doubt  no bound: a run waits until a person settles it; a 'deadline' gives it one"
-                    : "in doubt  \(length), if nobody settles it before the deadline"
+                "beside    \(names): taken for other services than those that make their nodes members or brokers"
             )
         }
         lines += self.untried.map { "untried   \($0)" }

@@ -83,7 +83,7 @@ package struct VerificationReport: Sendable {
 
     /// Takes back what holds only for want of trying.
     private mutating func qualify(by vacuity: Vacuity, _ verification: Verification) {
-        let fixed = vacuity.fixedReadings(in: verification.binding.inventory)
+        let fixed = vacuity.fixedReadings(of: verification.binding)
         self.untried += fixed
         let isNarrowed = !fixed.isEmpty || !self.exploration.decisions.cutShort.isEmpty
         self.hasGap = isNarrowed
@@ -126,8 +126,13 @@ package struct VerificationReport: Sendable {
             guard time.longest <= limit else {
                 return .violated(reason: time.reason, nil)
             }
-            return time.inDoubt.map { $0 > limit } ?? false
-                ? .narrowed(reason: "a doubt that waits for a person") : .holds
+            guard let length = time.inDoubt, length > limit else {
+                return .holds
+            }
+            return .violated(
+                reason: "a run that waits for a person to settle a doubt \(TimeBound.words(inDoubt: length))",
+                nil
+            )
         case .possible(let outcome):
             if exploration.outcomes.contains(outcome) {
                 return .holds
@@ -199,6 +204,12 @@ struct TimeBound {
     let boundless: String?
     /// When nobody comes to settle a doubt, which only a deadline ends; nothing when no run waits for that.
     let inDoubt: Milliseconds?
+
+    static func words(inDoubt length: Milliseconds) -> String {
+        length == PlanPreview.endless
+            ? "has no bound; a 'deadline' gives it one, in an undo and in the lists at the end the step's own"
+            : "takes \(length) if nobody comes"
+    }
 
     init(of verification: Verification, _ exploration: Exploration) {
         let preview = verification.preview

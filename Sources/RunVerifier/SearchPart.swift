@@ -436,6 +436,9 @@ struct SearchPart: Sendable {
         }
         for case .act(let act) in desk.asks where self.seenActs.insert(act.step).inserted {
             self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
+            if act.isBesideTheNode(in: self.setting.binding.inventory) {
+                self.decisions.otherServices.formUnion(act.services(in: self.setting.binding.inventory).map(\.name))
+            }
         }
         if let outcome = desk.outcome {
             self.outcomes.insert(outcome)

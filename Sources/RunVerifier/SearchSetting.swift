@@ -26,7 +26,7 @@ final class SearchSetting: Sendable {
     let lateness: Lateness
     /// By the name of a selection: its nodes, a bit each.
     private let selections: [String: UInt16]
-    /// States that ask how partitions are replicated.
+    /// States that ask how partitions are replicated, or may wipe a replica.
     private let asksReplication: Set<StateID>
     /// States that start, stop or wipe members.
     private let touchesMembers: Set<StateID>
@@ -51,8 +51,13 @@ final class SearchSetting: Sendable {
             ($0.name, rules.mask(desk.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
         }
         self.selections = Dictionary(names) { first, _ in first }
-        self.asksReplication = Set(binding.plan.states.filter { $0.state.action.asksReplication }.map(\.id))
-        self.touchesMembers = Self.touching(rules.members.map { rules.name($0) }, binding)
+        self.asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
+            .union(binding.plan.states.filter { $0.state.action.asksReplication }.map(\.id))
+        self.touchesMembers = Self.touching(
+            rules.members.map(rules.name),
+            by: [.starts, .stops, .restarts, .wipes],
+            binding
+        )
         self.lateness = lateness
         self.binding = binding
         self.assumptions = assumptions
@@ -66,10 +71,11 @@ final class SearchSetting: Sendable {
         self.judgesTruth = properties.nevers.contains(where: \.isAboutTruth)
     }
 
-    private static func touching(_ nodes: [NodeName], _ binding: RunBinding) -> Set<StateID> {
+    private static func touching(_ nodes: [NodeName], by effects: [EffectClass], _ binding: RunBinding) -> Set<StateID>
+    {
         let steps = PlanPreview(of: binding).steps.filter { step in
             let effect = step.state.action.acting?.effect ?? .reads
-            return [.starts, .stops, .restarts, .wipes].contains(effect)
+            return effects.contains(effect)
                 && step.targets?.candidates.contains { nodes.contains($0) } ?? false
         }
         let places = Set(steps.map(\.state.place))
@@ -80,6 +86,13 @@ final class SearchSetting: Sendable {
     private static let dataFields = WorldRules.leaderFields.union([
         "data", "epoch", "zxid", "node_count", "cluster_id", "mode",
     ])
+
+    /// The nodes whose changes can make a difference to an act on one: which replica stays in an ISR depends on the order in which they go.
+    func neighbours(of act: Act) -> UInt16 {
+        let target = act.target.flatMap(self.rules.index).map { [$0] } ?? []
+        let nodes = self.rules.neighbours(of: target, asksCluster: false)
+        return act.effectClass.takesDown && !self.asksReplication.isEmpty ? self.rules.everything(behind: nodes) : nodes
+    }
 
     func fingerprint(of desk: Desk) -> StateFingerprint {
         desk.fingerprint(self.view, self.properties)
@@ -110,7 +123,7 @@ final class SearchSetting: Sendable {
             let isLimited = self.limited.contains { $0.nodes.contains(index) }
             var bits: UInt16 = isLimited ? .max : ~NodeState.downByUsBit
             if kind == .broker, !isReplicationRead {
-                bits &= ~NodeState.dataBit
+                bits &= ~NodeState.replicaBits
             }
             let isKept = nodes & 1 << UInt16(index) != 0
             keeping.bits[index] = isKept ? bits : 0

@@ -34,8 +34,8 @@ struct Vacuity {
     }
 
     /// The steps that were come to and decide by what the pretend world does not vary, in words.
-    func fixedReadings(in inventory: Inventory) -> [String] {
-        let readings = FixedReadings(self.plan, inventory)
+    func fixedReadings(of binding: RunBinding) -> [String] {
+        let readings = FixedReadings(self.plan, binding)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
             readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) decides by \($0)" }
         }

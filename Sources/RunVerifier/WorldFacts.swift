@@ -73,7 +73,7 @@ extension WorldRules {
 
     // MARK: ZooKeeper
 
-    private static let znodes: Int64 = 137
+    static let znodes: Int64 = 137
     private static let emptyTree: Int64 = 5
 
     private func zookeeperFacts(_ index: Int, _ node: NodeState, _ asked: [ZooKeeperQuestion]) -> [String: Fact] {
@@ -186,25 +186,17 @@ extension WorldRules {
         self.brokers.filter { self.inventory.nodes[$0].datacenter == self.inventory.nodes[broker].datacenter }
     }
 
-    /// The brokers that have the replicas of each partition: one begins at each broker, and goes on with the next ones of the same datacenter.
-    func partitions(of broker: Int) -> [[Int]] {
-        let brokers = self.site(of: broker)
-        let replicas = min(3, brokers.count)
-        return brokers.indices.map { first in (0..<replicas).map { brokers[(first + $0) % brokers.count] } }
-    }
-
     func replication(
         _ world: AbstractWorld,
         of broker: Int
     ) -> (lacking: Int, offline: Int, least: Int, under: Int) {
         var result = (lacking: 0, offline: 0, least: 0, under: 0)
-        for partition in self.partitions(of: broker) {
-            let hosts = partition.map { world[$0] }
-            let replicas = hosts.count
-            let alive = hosts.count { $0.isLively }
-            let inSync = max(hosts.count { $0.isLively && $0.holdsData }, min(alive, 1))
+        let site = self.site(of: broker)
+        for partition in self.partitions where site.contains(partition.replicas[0]) {
+            let replicas = partition.replicas.count
+            let inSync = partition.inSync(world).count { world[$0].isLively }
             result.lacking += inSync < replicas ? 1 : 0
-            result.offline += alive == 0 ? 1 : 0
+            result.offline += inSync == 0 ? 1 : 0
             result.least += inSync == 2 && replicas > 2 ? 1 : 0
             result.under += inSync < 2 && replicas >= 2 ? 1 : 0
         }

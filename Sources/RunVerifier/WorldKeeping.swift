@@ -27,8 +27,8 @@ struct WorldKeeping: Hashable, Sendable {
 }
 
 extension NodeState {
-    /// Whether a broker is in sync.
-    static let dataBit: UInt16 = 1 << 3
+    /// Which replicas of a broker are in sync.
+    static let replicaBits: UInt16 = 0x00e0
     static let downByUsBit: UInt16 = 1 << 12
     /// All that a member holds on its disk.
     static let diskBits: UInt16 = 0x03f8

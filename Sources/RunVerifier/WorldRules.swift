@@ -34,6 +34,7 @@ struct WorldRules: Sendable {
     let kinds: [Kind]
     let members: [Int]
     let brokers: [Int]
+    let partitions: [Partition]
     /// Hosts that are KRaft controllers: whether one serves depends on the others.
     let controllers: [Int]
     /// Members and controllers, a bit each: without a leader among them no broker starts.
@@ -50,6 +51,7 @@ struct WorldRules: Sendable {
         self.kinds = kinds
         self.members = kinds.indices.filter { kinds[$0] == .member }
         self.brokers = kinds.indices.filter { kinds[$0] == .broker }
+        self.partitions = Partition.all(on: self.brokers, of: inventory)
         self.controllers = kinds.indices.filter { inventory.nodes[$0].roles.contains("kraft_controller") }
         self.leaders = (self.members + self.controllers).reduce(0) { $0 | 1 << UInt16($1) }
         self.voters = kinds.indices.filter { kinds[$0] == .member && inventory.nodes[$0].isVoter }
@@ -81,12 +83,16 @@ struct WorldRules: Sendable {
             var node = NodeState()
             node.phase = beginning == .up || beginning == .cut ? .up : .down
             node.isCut = beginning == .cut
-            node.holdsData = self.kinds[index] == .member ? beginning != .lost : node.isLively
+            node.holdsData =
+                self.kinds[index] == .member ? beginning != .lost : self.kinds[index] == .host && node.isLively
             if self.kinds[index] == .member, node.holdsData {
                 node.epoch = 1
                 node.content = beginning == .behind ? 1 : NodeState.wholeContent
             }
             world[index] = node
+        }
+        for partition in self.partitions {
+            partition.shrink(&world)
         }
         // What was written last is on a majority, unless disks were lost since.
         let behind = self.voters.count { beginnings[$0] == .behind }
@@ -144,7 +150,7 @@ struct WorldRules: Sendable {
             let electors = self.electors(world)
             all += electors.contains { world[$0].isDataForgotten } ? electors.map { .elects($0) } : [.election]
         }
-        for index in self.brokers where world[index].isLively && !world[index].holdsData {
+        for index in self.brokers where self.partitions.contains(where: { $0.mayCatchUp(index, world) }) {
             all.append(.catchesUp(index))
         }
         return all
@@ -167,9 +173,9 @@ struct WorldRules: Sendable {
                 self.takeOver(from: leader, at: index, &world, byUs: world[leader].isEmptyByUs)
             }
         case .catchesUp(let index):
-            world[index].holdsData = true
-            let hasSource = self.brokers.contains { $0 != index && world[$0].isLively && !world[$0].isEmptied }
-            world[index].isEmptied = world[index].isEmptied && !hasSource
+            for partition in self.partitions {
+                partition.catchUp(index, &world)
+            }
         }
         self.settle(&world)
     }
@@ -242,6 +248,9 @@ struct WorldRules: Sendable {
                 world[index].role = .looking
             }
         }
+        for partition in self.partitions where self.hasLeaders(world) {
+            partition.shrink(&world)
+        }
         // A controller has caught up as soon as it runs beside one that has the log.
         if self.controllers.contains(where: { world[$0].isLively && !world[$0].isEmptied }) {
             for index in self.controllers where self.keepsLog(index) && world[index].isLively {
@@ -270,22 +279,15 @@ struct WorldRules: Sendable {
 
     func strike(_ fault: Fault, at index: Int, in world: inout AbstractWorld) {
         switch fault {
-        case .dies: self.stop(index, &world)
+        case .dies: world[index].phase = .down
         case .losesItsData:
-            self.stop(index, &world)
+            world[index].phase = .down
             world[index].empty()
         case .isCutOff: world[index].isCut = true
         case .isBack: world[index].isCut = false
         case .isStartedByOthers: world[index].phase = .starting
         }
         self.settle(&world)
-    }
-
-    private func stop(_ index: Int, _ world: inout AbstractWorld) {
-        world[index].phase = .down
-        if self.kinds[index] == .broker {
-            world[index].holdsData = false
-        }
     }
 
     // MARK: By our acts
@@ -301,8 +303,14 @@ struct WorldRules: Sendable {
         case .wipes:
             let isLast = self.holdsLastCopy(index, world)
             self.stopByUs(index, &world)
-            world[index].empty()
-            world[index].isEmptied = self.kinds[index] == .broker || self.keepsLog(index)
+            if self.kinds[index] == .broker {
+                for partition in self.partitions {
+                    partition.empty(index, &world)
+                }
+            } else {
+                world[index].empty()
+                world[index].isEmptied = self.keepsLog(index)
+            }
             world[index].isHarmedByUs = world[index].isHarmedByUs || isLast
         case .reads, .movesData, .promotes, .fences, .changes: break
         }
@@ -315,11 +323,7 @@ struct WorldRules: Sendable {
         case .member:
             func holds(_ member: Int) -> Bool { world[member].holdsData && !world[member].isForked }
             return holds(index) && !self.members.contains { $0 != index && holds($0) }
-        case .broker:
-            return !world[index].isEmptied
-                && self.partitions(of: index).contains { replicas in
-                    replicas.contains(index) && replicas.allSatisfy { $0 == index || world[$0].isEmptied }
-                }
+        case .broker: return self.partitions.contains { $0.inSync(world) == [index] }
         case .host:
             return self.keepsLog(index) && self.controllers.allSatisfy { world[$0].isEmptied != ($0 == index) }
         }
@@ -340,7 +344,7 @@ struct WorldRules: Sendable {
 
     private func stopByUs(_ index: Int, _ world: inout AbstractWorld) {
         world[index].isDownByUs = world[index].isDownByUs || world[index].phase != .down
-        self.stop(index, &world)
+        world[index].phase = .down
     }
 
     // MARK: What depends on what

@@ -87,6 +87,47 @@ import Testing
         #expect(report.violated.contains(Self.approved))
     }
 
+    @Test(arguments: [
+        ("kafka: { ask: [lag] }", "r.lag_seconds > 60", "r.lag_seconds >= 60"),
+        ("ssh: { command: [a] }", "double(r.stdout) > 0.9", "double(r.stdout) > 0.8"),
+        ("kafka: { ask: [replication] }", "r.under_replicated < 5 * 2", "r.answered"),
+        ("zookeeper: { ask: [srvr] }", "r.node_count < 1000", "r.answered"),
+        ("prometheus: { url: 'http://a', query: up }", "100.0 / r.value < 2.0", "100.0 / r.value < 4.0"),
+        ("prometheus: { url: 'http://a', query: up }", "r.values.all(s, !('env' in s.labels))", "r.answered"),
+        ("kubernetes: { namespace: k, pod: p }", "!('p' in r.not_ready)", "r.answered"),
+        ("kubernetes: { namespace: k, pod: p }", "r.ready_pods * 10 < r.pods * 9", "r.ready_pods < r.pods"),
+    ])
+    func `a gate that only an answer in between passes by is not proved`(
+        probe: String,
+        asks: String,
+        acts: String
+    ) throws {
+        let target = probe.hasPrefix("zookeeper") ? "ensemble" : "brokers"
+        let report = try Self.report(
+            "id: first, probe: { targets: '[\(target)[0]]', \(probe) }",
+            "id: ask, \(Self.gate), when: \"steps.first.results.all(r, \(asks))\"",
+            "\(Self.promote), when: \"steps.first.results.exists(r, \(acts))\""
+        )
+        #expect(!report.items.contains { if case .holds = $0.verdict { $0.text == Self.approved } else { false } })
+    }
+
+    @Test func `a replica that is behind is no copy`() throws {
+        let report = try Self.report(
+            "id: ask, \(Self.gate)",
+            "id: wipe, \(Self.act("[brokers[1], brokers[2]]", "wipes"))"
+        )
+        #expect(report.violated == [Property.noDataIsLostByUs.text])
+    }
+
+    @Test func `what is in doubt may still be under way`() throws {
+        let report = try Self.report(
+            "id: a, \(Self.act("[brokers[0]]")), if_in_doubt: b",
+            "id: b, \(Self.act("[brokers[1]]"))",
+            property: "never: { together: [a, b] }"
+        )
+        #expect(report.violated == ["never together: a, b"])
+    }
+
     @Test func `answers that are left out leave nothing proved`() throws {
         let report = try Self.report(
             "id: first, probe: { targets: 'brokers + ensemble', ssh: { command: [a] } }",

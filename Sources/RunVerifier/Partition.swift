@@ -1,0 +1,51 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+
+/// The brokers that have the replicas of one partition, and the physics of its ISR; which of them are behind is kept in their states.
+struct Partition: Sendable {
+    let replicas: [Int]
+
+    /// One begins at each broker, and goes on with the next ones of the same datacenter.
+    static func all(on brokers: [Int], of inventory: Inventory) -> [Partition] {
+        brokers.map { broker in
+            let site = brokers.filter { inventory.nodes[$0].datacenter == inventory.nodes[broker].datacenter }
+            let first = site.firstIndex(of: broker) ?? 0
+            return Partition(replicas: (0..<min(3, site.count)).map { site[(first + $0) % site.count] })
+        }
+    }
+
+    func inSync(_ world: AbstractWorld) -> [Int] {
+        self.replicas.enumerated().filter { !world[$1][isBehind: $0] }.map(\.element)
+    }
+
+    private func hasLeader(_ world: AbstractWorld) -> Bool {
+        self.replicas.enumerated().contains { !world[$1][isBehind: $0] && world[$1].isLively }
+    }
+
+    /// Who does not run leaves the ISR, unless nobody is left there.
+    func shrink(_ world: inout AbstractWorld) {
+        for (rank, broker) in self.replicas.enumerated() where !world[broker].isLively && self.hasLeader(world) {
+            world[broker][isBehind: rank] = true
+        }
+    }
+
+    func mayCatchUp(_ broker: Int, _ world: AbstractWorld) -> Bool {
+        let isBehind = self.replicas.firstIndex(of: broker).map { world[broker][isBehind: $0] } ?? false
+        return isBehind && world[broker].isLively && self.hasLeader(world)
+    }
+
+    func catchUp(_ broker: Int, _ world: inout AbstractWorld) {
+        if self.mayCatchUp(broker, world), let rank = self.replicas.firstIndex(of: broker) {
+            world[broker][isBehind: rank] = false
+        }
+    }
+
+    /// The last one stays, and leads with nothing when it is back.
+    func empty(_ broker: Int, _ world: inout AbstractWorld) {
+        if let rank = self.replicas.firstIndex(of: broker), self.inSync(world) != [broker] {
+            world[broker][isBehind: rank] = true
+        }
+    }
+}
