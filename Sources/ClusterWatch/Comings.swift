@@ -35,7 +35,7 @@ struct Comings: Hashable, Sendable {
     /// The same for a condition, which an earlier watch may have counted already: it comes once at a time.
     mutating func hold(_ trigger: Int, _ times: PlanTimes?, since moment: Instant) -> Bool {
         let known = self[trigger]
-        if known.enough == moment || known.moments.last == moment {
+        if known.enough == moment || known.moments.contains(moment) {
             return known.enough == moment
         }
         return self.come(trigger, times, at: moment)

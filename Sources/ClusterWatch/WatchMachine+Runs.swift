@@ -27,7 +27,7 @@ extension WatchMachine {
         if let condition = beginning?.condition,
             let index = self.runbooks.firstIndex(where: { $0.name == start.runbook })
         {
-            self.runbooks[index].started(run, for: condition, about: start.subject)
+            self.runbooks[index].started(run, for: condition, about: start.subject, at: self.now)
         }
         self.remember(triggered)
     }

@@ -27,7 +27,7 @@ extension WatchMachine {
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
             self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
-            self.runbooks[index].started(run, for: firing.name, about: firing.subject)
+            self.runbooks[index].started(run, for: firing.name, about: firing.subject, at: self.now)
             self.planToSeeWhetherItHelped(run)
         } else {
             self.follow(verdict, on: firing, of: runbook, reason)

@@ -145,7 +145,10 @@ package struct WatchMachine: Hashable, Sendable {
         at moment: Instant
     ) -> [WatchEffect] {
         self.now = max(self.now, moment)
-        let isSameView = inventory == self.inventory && settings.staleAfter == self.settings.staleAfter
+        // What was refused for want of anybody to ask is judged again when there is somebody.
+        let isSameView =
+            inventory == self.inventory && settings.staleAfter == self.settings.staleAfter
+            && settings.askFrom.isEmpty == self.settings.askFrom.isEmpty
         let nodes = self.schedule.nodes
         self.schedule = self.schedule.adjusted(to: inventory, settings, at: self.now)
         let members = Set(self.schedule.nodes)
@@ -162,10 +165,9 @@ package struct WatchMachine: Hashable, Sendable {
                 }
                 // Its nodes have to be seen anew; the failure is the same.
                 var heir = runbook
-                if let same, same.scope == runbook.scope {
-                    heir.inherit(same.memory, until: end)
-                }
-                heir.inheritEpisodes(old.first { $0.name == runbook.name }?.memory ?? [:])
+                let memory = old.first { $0.name == runbook.name }?.memory ?? [:]
+                heir.inherit(memory, until: same?.scope == runbook.scope ? end : nil)
+                heir.inheritEpisodes(memory, watchedUntil: moment)
                 return heir
             }
         )
@@ -224,7 +226,7 @@ package struct WatchMachine: Hashable, Sendable {
         let end = isRecent ?? false ? moment + self.settings.staleAfter : nil
         for index in self.runbooks.indices {
             self.runbooks[index].inherit(memory, until: end)
-            self.runbooks[index].inheritEpisodes(end == nil ? [:] : memory)
+            self.runbooks[index].inheritEpisodes(memory, watchedUntil: self.watchedUntil ?? self.now)
         }
     }
 

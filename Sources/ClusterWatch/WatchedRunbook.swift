@@ -21,10 +21,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     private let pause: Milliseconds
     /// When its conditions came to hold, where that is counted.
     private var comings = Comings()
-    /// By the places of the conditions.
-    private var episodes: [[Episode]]
-    /// Those of its nodes that are thought to be down.
-    private var down: Set<NodeName> = []
+    private var episodes: Episodes
     /// Which triggers have fired and not been acted upon: one for each subject.
     private(set) var fired: [Int] = []
     /// Conditions that have come and may still be called off, and when they came.
@@ -57,7 +54,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.watches = plan.triggers.map(watch)
         self.callOffs = CallOffs(of: plan, watch)
         self.findings = Array(repeating: .quiet, count: self.watches.count)
-        self.episodes = self.watches.map { _ in [] }
+        self.episodes = Episodes(conditions: self.watches.count)
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = Company(of: plan, parameters: parameters, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
@@ -187,19 +184,18 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 
     /// Goes on with the failures that an earlier watch, or the runbook as it was before, had not seen end.
-    mutating func inheritEpisodes(_ memory: [String: ConditionMemory]) {
+    mutating func inheritEpisodes(_ memory: [String: ConditionMemory], watchedUntil moment: Instant) {
         for index in self.watches.indices {
             let known = memory[self.name(of: self.watches[index])]?.episodes ?? []
-            self.episodes[index] = known.filter { !$0.witnesses.isEmpty && $0.witnesses.isSubset(of: self.scope) }
+            self.episodes[index] = known.filter { $0.witnesses.isSubset(of: self.scope) }
+            self.episodes.interrupt(index, at: moment)
         }
     }
 
     /// Takes in that a run was started for a condition that fired, by its name.
-    mutating func started(_ run: RunID, for condition: String, about subject: String?) {
+    mutating func started(_ run: RunID, for condition: String, about subject: String?, at moment: Instant) {
         for index in self.watches.indices where self.name(of: self.watches[index]) == condition {
-            if let place = self.episodes[index].firstIndex(where: { $0.subject == subject }) {
-                self.episodes[index][place].run = run
-            }
+            self.episodes.started(run, for: index, about: subject, at: moment)
         }
     }
 
@@ -238,14 +234,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             self.watches[index].see(seen.node, seen.facts, health: seen.health, at: moment)
         }
         self.callOffs.see(seen, at: moment)
-        if seen.health == HealthModel.Health.down.fact {
-            self.down.insert(seen.node)
-        } else if seen.health == HealthModel.Health.up.fact {
-            self.down.remove(seen.node)
-            for index in self.episodes.indices where !self.episodes[index].isEmpty {
-                self.episodes[index].removeAll { $0.witnesses.contains(seen.node) }
-            }
-        }
+        self.episodes.see(seen)
         self.isBehind = true
     }
 
@@ -271,7 +260,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             switch finding {
             case .fired(let since):
                 let trigger = self.watches[index].trigger
-                let came = self.episode(of: index, coming: since + trigger.holdsFor).came
+                let came = self.episodes.fired(index, about: self.subject(of: index), at: since + trigger.holdsFor)
                 // What it had fired for before was something else, and is over.
                 self.spend(index)
                 if self.comings.hold(index, trigger.times, since: came) {
@@ -280,26 +269,17 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .quiet, .unknown, .holding:
                 self.patient[index] = nil
                 self.spend(index)
-                self.episodes[index].removeAll { finding == .quiet || $0.witnesses.isEmpty }
+                if finding == .quiet {
+                    self.episodes[index] = []
+                } else {
+                    self.episodes.interrupt(index, at: moment)
+                }
             case .spent: break
             }
         }
         if !self.patient.isEmpty {
             self.endPatience(at: moment)
         }
-    }
-
-    /// The one that a condition which fires goes on with, or a new one.
-    private mutating func episode(of index: Int, coming came: Instant) -> Episode {
-        let subject = self.subject(of: index)
-        // Without a witness nobody could tell whether it ended while the condition held of something else.
-        self.episodes[index].removeAll { $0.witnesses.isEmpty }
-        if let known = self.episodes[index].first(where: { $0.subject == subject }) {
-            return known
-        }
-        let episode = Episode(subject: subject, came: came, witnesses: Set(self.down.sorted().prefix(Episode.limit)))
-        self.episodes[index] = self.episodes[index].suffix(Episode.limit - 1) + [episode]
-        return episode
     }
 
     /// How long what calls a condition off is waited for.
@@ -385,22 +365,20 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.watches.indices.compactMap(self.firing)
     }
 
-    private func isOver(_ place: Int, of subject: String?) -> Bool {
-        switch self.findings[place] {
-        case .quiet: self.judgedAt != nil
-        case .unknown: false
-        case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
-        }
-    }
-
     /// In words what is over, if it is known that no condition holds of the subject; nothing while one does or it cannot be told.
     func end(of subject: String?) -> String? {
-        guard self.findings.indices.allSatisfy({ self.isOver($0, of: subject) }),
-            let condition = self.watches.first?.trigger.condition.text
-        else {
+        let isOver = self.findings.indices.allSatisfy { place in
+            switch self.findings[place] {
+            case .quiet: true
+            case .unknown: false
+            case .holding, .fired, .spent: subject != nil && self.subject(of: place) != subject
+            }
+        }
+        guard isOver, self.judgedAt != nil, let condition = self.watches.first?.trigger.condition.text else {
             return nil
         }
-        return "\(subject == nil ? "'\(condition)'" : "what it was started for") does not hold any more"
+        return
+            "\(subject == nil ? "'\(condition)'" : "its condition") does not hold\(subject == nil ? "" : " of that") any more"
     }
 
     /// What ``idleDecision(at:)`` will be.

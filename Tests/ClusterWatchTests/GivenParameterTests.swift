@@ -77,7 +77,7 @@ import Testing
         watching.answer(Self.down, from: "n3")
         watching.wait(.minutes(3))
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n2"), .string("n3")])
-        #expect(watching.notes.contains(.cleared(watching.run(1), "what it was started for does not hold any more")))
+        #expect(watching.notes.contains(.cleared(watching.run(1), "its condition does not hold of that any more")))
         watching.end(1)
         watching.wait(.minutes(3))
         #expect(!watching.told.contains { $0.contains("still holds") })

@@ -314,7 +314,9 @@ import Testing
         #expect(Watching([plan], alerts: [Self.alert(1), bare]).launches.count == 1)
     }
 
-    private static let eager = Watching.settings { ($0.cooldown, $0.startsBeforeAsking) = (.zero, 9) }
+    private static let eager = Watching.settings {
+        ($0.cooldown, $0.startsBeforeAsking, $0.startsBeforeRefusing) = (.zero, 9, 9)
+    }
 
     /// Lets a node be each of these for a minute, and ends every run that begins.
     private static func walk(_ node: String, through phases: String, _ watching: inout Watching) {
@@ -332,6 +334,34 @@ import Testing
         Self.walk("n1", through: "-+", &watching)
         Self.walk("n2", through: "-", &watching)
         #expect(watching.launches.count == 2)
+    }
+
+    @Test func `nor does one that died and is never heard of again`() throws {
+        var watching = Watching([try Watching.plan()], nodes: 5, settings: Self.eager)
+        Self.walk("n1", through: "-?", &watching)
+        Self.walk("n2", through: "-+", &watching)
+        Self.walk("n3", through: "-", &watching)
+        #expect(watching.launches.count == 3)
+    }
+
+    @Test func `after a long silence it is another failure`() throws {
+        var watching = Watching([try Watching.plan()], settings: Self.eager)
+        Self.walk("n1", through: "-????????????-", &watching)
+        #expect(watching.launches.count == 2)
+    }
+
+    @Test func `an edit forgets neither how often it fell, nor that nobody could be asked`() throws {
+        let trigger = "times: 2 per 30m"
+        var watching = Watching([try Watching.plan(trigger: trigger)], settings: Self.eager, freeze: Self.freeze)
+        Self.walk("n1", through: "-+-", &watching)
+        let edited = try Watching.plan(autonomy: "approve", trigger: trigger)
+        watching.reconfigure([edited], settings: Watching.settings { $0.askFrom = [] })
+        watching.send(.thawed(by: "ada", at: watching.now))
+        watching.wait(.minutes(1))
+        #expect(watching.launches.isEmpty && watching.decision()?.reason.contains("nobody to ask") == true)
+        watching.reconfigure([edited])
+        watching.wait(.minutes(1))
+        #expect(watching.launches.count == 1)
     }
 
     @Test(arguments: [("-?-", 0), ("-+-", 1)])

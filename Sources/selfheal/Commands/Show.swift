@@ -192,7 +192,7 @@ struct RunStory {
             "cluster      \(self.binding.inventory.clusterName)",
             "plan         \(summary.planDigest)",
         ]
-        let parameters = self.binding.shownParameters.map { "\($0.name)=\($0.text)" }
+        let parameters = self.binding.shownParameters.map { "\($0.name)=\($0.text.printable)" }
         if !parameters.isEmpty {
             lines.append("parameters   \(parameters.joined(separator: ", "))")
         }
