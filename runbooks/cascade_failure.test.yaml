@@ -38,6 +38,14 @@ cases:
       outcome: succeeded
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }]
 
+  - case: the cluster of another datacenter is no measure
+    cluster:
+      zookeeper: 3
+      brokers:
+        { a1: { datacenter: a }, a2: { datacenter: a }, a3: { datacenter: a }, b1: { datacenter: b }, b2: { datacenter: b } }
+    timeline: [{ at: 1s, kill: a1 }, { at: 2s, kill: a2 }]
+    expect: { outcome: succeeded, commands: [{ a1: start kafka }, { a2: start kafka }] }
+
   - case: a blip is no cascade
     start: on_trigger
     monitors: { every: 5s }

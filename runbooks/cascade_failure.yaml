@@ -118,10 +118,10 @@ steps:
         when: node != fallen[0]
         pause: parameters.inter_recovery_delay
 
-      # Whoever serves tells how many partitions have no leader or lack replicas; when nobody does, the broker's own word must do.
+      # Whoever serves in its datacenter tells how many partitions have no leader or lack replicas; when nobody does, the broker's own word must do.
       - id: replication_before
-        when: brokers.exists(b, b.serving)
-        probe: { targets: "brokers.filter(b, b.serving)", kafka: { ask: [replication] } }
+        when: brokers.exists(b, b.serving && b.datacenter == node.datacenter)
+        probe: { targets: "brokers.filter(b, b.serving && b.datacenter == node.datacenter)", kafka: { ask: [replication] } }
         timeout: 10s
 
       - id: start_broker

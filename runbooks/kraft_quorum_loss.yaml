@@ -210,7 +210,8 @@ steps:
       message: >-
         The controllers of ${{ cluster.name }} have a leader again after ${{ run.elapsed }}. Still down:
         ${{ steps.it_holds.results.filter(r, !r.answered).map(r, r.target) }}. Brokers that are not well (runbook
-        under_replicated_partitions): ${{ steps.look_at_brokers.results.filter(r, !r.serving || r.under_replicated > 0).map(r, r.target) }}
+        under_replicated_partitions for one, cascade_failure for several):
+        ${{ steps.look_at_brokers.results.filter(r, !r.serving || r.under_replicated > 0).map(r, r.target) }}
   - id: done
     finish: { outcome: succeeded }
 

@@ -228,7 +228,7 @@ steps:
       severity: info
       message: >-
         ${{ chosen }} of ${{ cluster.name }} serves again after ${{ run.elapsed }}.
-        What was found before: ${{ steps.keep_evidence.results.map(r, r.stdout) }}
+        What was found before: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()) }}
   - id: done
     finish: { outcome: succeeded }
 

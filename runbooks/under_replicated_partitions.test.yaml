@@ -98,8 +98,8 @@ cases:
     expect:
       outcome: succeeded
       path:
-        [..., who_is_it, complaints, one_or_many, name_it, may_i_restart, still_so, is_it_still_so, restart_broker,
-         it_takes_connections, all_replicas, announce, done]
+        [..., who_is_it, complaints, one_or_many, name_it, may_i_restart, still_so, is_it_still_so, complaints_again,
+         is_it_the_same, restart_broker, it_takes_connections, all_replicas, announce, done]
       commands: [{ kafka2: restart kafka }]
 
   - case: complaints that have no broker in common are no broker's fault
@@ -131,6 +131,12 @@ cases:
       - row: it is over
         answers: [{ kafka: { under_replicated: 0, offline: 0 }, from: 4m }]
         expect: { outcome: not_needed, path: [..., is_it_still_so, tell_recovery, it_was_over] }
+      - row: nobody says what the complaints miss by now
+        answers: [{ ssh: missed-by-all, from: 4m, silent: true }]
+        expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
+      - row: complaints miss another one by now
+        answers: [{ ssh: missed-by-all, from: 4m, stdout: "3" }]
+        expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
       - row: another broker fell
         timeline: [{ at: 4m, kill: kafka3 }]
         expect: { outcome: escalated, path: [..., is_it_still_so, hand_over, give_up] }
@@ -186,3 +192,4 @@ cannot_be_walked:
   - { step: who_is_it, on: otherwise, because: one of the branches holds as soon as every broker's state is known }
   - { step: keep_evidence, on: refused, because: who_is_it lets exactly one broker through to it }
   - { step: complaints, on: refused, because: without brokers look itself was refused }
+  - { step: complaints_again, on: refused, because: without brokers look itself was refused }

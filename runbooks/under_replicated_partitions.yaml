@@ -54,6 +54,7 @@ properties:
   - before: { first: keep_evidence, then: start_broker }
   - before: { first: may_i_restart, then: restart_broker }
   - before: { first: which_are_missed, then: restart_broker }
+  - before: { first: complaints_again, then: restart_broker }
   - never: { together: [start_broker, restart_broker] }
   - at_most: { down_by_us: 1, of: brokers }
   - every_path: { notifies: oncall, unless: not_needed }
@@ -175,7 +176,7 @@ steps:
   # ── All serve. Each complaint is a partition with a list of who should have it and a list of who has. ──
   - id: complaints
     title: Is there one broker that every complaint misses?
-    probe:
+    probe: &missed_by_all
       targets: "[brokers[0]]"
       ssh:
         command:
@@ -242,9 +243,22 @@ steps:
       - when: steps.still_so.results.all(r, r.serving && r.under_replicated == 0 && r.offline == 0)
         next: tell_recovery
       - when: steps.still_so.results.all(r, r.serving && r.offline == 0)
-        next: restart_broker
+        next: complaints_again
       - otherwise: hand_over
       - if_unknown: cannot_tell
+  # Meanwhile it may have caught up, and be the only one that is in sync.
+  - id: complaints_again
+    title: Is it still the one that every complaint misses?
+    probe: *missed_by_all
+    timeout: 1m
+  - id: is_it_the_same
+    choose:
+      - when: >-
+          steps.complaints_again.results.all(r, r.answered && r.exit_status == 0
+          && suspect.all(b, r.stdout.trim().split('\n').exists(l, l == string(b.id))))
+        next: restart_broker
+      - otherwise: hand_over
+      - if_unknown: hand_over
   - id: restart_broker
     run: { targets: suspect, expect_targets: 1, service: kafka, do: restart }
     require: >-
