@@ -100,7 +100,12 @@ extension Decision {
         case .retrying(let step, let target, let attempt, let moment, let reason):
             let place = target.map { " on \($0)" } ?? ""
             let same = RunNote.retrying(step, target, attempt: attempt, at: moment, reason: "")
-            self.init(.retrying, step, .note(same), "\(step)\(place): attempt \(attempt)\(Self.why(reason))")
+            self.init(
+                .retrying,
+                step,
+                .note(same),
+                "\(step)\(place): attempt \(attempt) is to follow\(Self.why(reason))"
+            )
         case .halted(let step, let reason):
             self.init(.halted, step, .note(.halted(step, reason: "")), "\(step) halts\(Self.why(reason))")
         case .voteCounted(let step, let vote, let have, let needed):

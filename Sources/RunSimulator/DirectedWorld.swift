@@ -35,6 +35,11 @@ package struct DirectedWorld: Sendable {
         scenario.cluster.partitions = sites.values.map(\.count).max() ?? 0
         let cut = zip(inventory.nodes, beginnings).filter { $1 == .cut }.map(\.0.name)
         self.world = SimulatedWorld(scenario, seed: 0, cutOff: cut)
+        for (node, beginning) in zip(inventory.nodes, beginnings) where beginning == .lost || beginning == .behind {
+            if case .broker(let index) = self.world.place(of: node.name) {
+                self.world.group.empty(index)
+            }
+        }
         self.takeStock()
     }
 

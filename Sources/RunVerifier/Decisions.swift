@@ -44,7 +44,9 @@ struct Decisions: Sendable {
     func untried(at state: PlanState, among others: [PlanState]) -> [String] {
         var ways = self.isNeverSkipped(state) ? ["is never skipped"] : []
         if self.cutShort.contains(state.step) {
-            ways.append("has more combinations of answers than the \(Oracle.combinationLimit) that are tried")
+            ways.append(
+                "has more combinations of answers than the \(Oracle.combinationLimit) that are tried; assume fewer nodes (--nodes)"
+            )
         }
         for (next, how) in self.untakenBranches(of: state) where !Self.isWayOut(next, others) {
             ways.append("never leads to '\(others[next].step)' \(how)")

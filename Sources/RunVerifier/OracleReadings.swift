@@ -39,9 +39,9 @@ struct OracleReadings: Sendable {
     let pods: Answers
 
     init(_ comparands: Comparands) {
-        let days = Self.wholeCuts(around: comparands.everything(about: "days_left"))
+        let days = Comparands.Term(numbers: Set(Self.sides(of: "days_left", comparands))).wholeNumbers
         self.certificates = Answers(
-            [true, false].flatMap { isTrusted in
+            (comparands.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
                 days.map {
                     (
                         "\(isTrusted ? "" : "not trusted, ")\($0) days left",
@@ -50,7 +50,7 @@ struct OracleReadings: Sendable {
                 }
             }
         )
-        let values = Self.cuts(around: comparands.everything(about: "value"))
+        let values = Self.sides(of: "value", comparands)
         self.queries = Answers(Self.series(of: values, comparands).map(Self.query))
         self.names = Answers(Self.addresses(comparands).map { ("\($0.count) addresses", ["addresses": .strings($0)]) })
         let texts = comparands.everything(about: "text")?.words ?? []
@@ -148,6 +148,21 @@ struct OracleReadings: Sendable {
             "not_after": .moment(Instant(milliseconds: days * 86_400_000)), "names": .strings([]),
             "subject": .string(""), "issuer": .string(""), "protocol": .string("TLSv1.3"),
         ]
+    }
+
+    /// As few numbers as tell apart what a field is compared with, for each target multiplies them: one on each side of every threshold, and that
+    /// itself where one comparison alone does not decide to which side it belongs.
+    private static func sides(of field: String, _ comparands: Comparands) -> [Double] {
+        let comparisons = comparands.comparisons(of: [field])
+        let thresholds = comparisons.flatMap(\.numbers).sorted()
+        guard let least = thresholds.first, let most = thresholds.last else {
+            return comparisons.isEmpty ? [0] : [-1, 0, 1]
+        }
+        let neighbours = zip(thresholds, thresholds.dropFirst())
+        let exact =
+            comparisons.filter { !$0.isOrder }.flatMap(\.numbers)
+            + neighbours.filter { $1 - $0 <= 1 }.flatMap { [$0, $1] }
+        return Set([least - 1, most + 1] + neighbours.map { ($0 + $1) / 2 } + exact).sorted()
     }
 
     /// Each number that the conditions name, and one below, above and between any two: all that comparisons can tell apart.

@@ -31,6 +31,11 @@ struct Partition: Sendable {
         }
     }
 
+    /// Whether a broker has a replica that cannot lead, while nobody else does.
+    func waits(despite broker: Int, _ world: AbstractWorld) -> Bool {
+        self.replicas.contains(broker) && !self.inSync(world).contains(broker) && !self.hasLeader(world)
+    }
+
     func mayCatchUp(_ broker: Int, _ world: AbstractWorld) -> Bool {
         let isBehind = self.replicas.firstIndex(of: broker).map { world[broker][isBehind: $0] } ?? false
         return isBehind && world[broker].isLively && self.hasLeader(world)

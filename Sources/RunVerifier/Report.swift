@@ -88,6 +88,9 @@ package struct VerificationReport: Sendable {
         let isNarrowed = !fixed.isEmpty || !self.exploration.decisions.cutShort.isEmpty
         self.hasGap = isNarrowed
         for (index, item) in self.items.enumerated() {
+            if item.property == .everyStepCanBeReached, isNarrowed, case .violated(let reason, _) = item.verdict {
+                self.items[index].verdict = .vacuous(reason: "something is untried, and else \(reason)")
+            }
             guard case .holds = item.verdict else {
                 continue
             }

@@ -22,7 +22,11 @@ struct SimulatedReplay {
     init(_ setting: SearchSetting, world: AbstractWorld) {
         self.setting = setting
         self.desk = Desk(setting.binding)
-        let beginnings = setting.rules.kinds.enumerated().map { world[$0].beginning(as: $1) }
+        let beginnings = setting.rules.kinds.enumerated().map { index, kind in
+            let isBehind =
+                world[index].phase == .down && setting.rules.partitions.contains { $0.waits(despite: index, world) }
+            return isBehind ? .behind : world[index].beginning(as: kind)
+        }
         self.world = DirectedWorld(setting.binding.inventory, beginnings)
         for (index, kind) in setting.rules.kinds.enumerated()
         where kind == .member ? world[index].role == .leading : world[index].isFavoured {

@@ -339,7 +339,8 @@ extension WorldRules {
             return nil
         }
         guard self.kinds[index] == .member else {
-            return "\(self.name(index)) is down"
+            let isBehind = self.partitions.contains { $0.waits(despite: index, world) }
+            return "\(self.name(index)) is down\(isBehind ? " and behind" : "")"
         }
         if !node.holdsData {
             return "\(self.name(index)) is down with an empty disk"

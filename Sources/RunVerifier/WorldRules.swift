@@ -93,6 +93,9 @@ struct WorldRules: Sendable {
         }
         for partition in self.partitions {
             partition.shrink(&world)
+            for broker in self.brokers where [.lost, .behind].contains(beginnings[broker]) {
+                partition.empty(broker, &world)
+            }
         }
         // What was written last is on a majority, unless disks were lost since.
         let behind = self.voters.count { beginnings[$0] == .behind }

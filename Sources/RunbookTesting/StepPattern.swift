@@ -4,7 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// A step as a test names it: by itself, or with the steps around it. Whoever names no iteration, branch or visit means any.
+/// A step as a test names it: by itself, or with the steps around it.
+///
+/// Whoever names no iteration, branch or visit means any.
 struct StepPattern {
     /// `start[2]#3`.
     private struct Part {

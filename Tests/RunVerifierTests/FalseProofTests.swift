@@ -119,6 +119,24 @@ import Testing
         #expect(report.violated == [Property.noDataIsLostByUs.text])
     }
 
+    @Test func `nor is a broker that begins with an empty disk`() throws {
+        let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("[brokers[2]]", "wipes")) }"
+        let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
+        let report = try Prover(begin: ["ensemble": [.up], "brokers": [.lost, .down]]).report(on: text)
+        #expect(report.violated == [Property.noDataIsLostByUs.text] && report.areTracesReal)
+    }
+
+    @Test(arguments: [
+        ("tls: { port: broker }", "r.days_left < 30"), ("prometheus: { url: 'http://a', query: up }", "r.value > 0.9"),
+    ])
+    func `one threshold on three nodes is tried in full`(probe: String, condition: String) throws {
+        let report = try Self.report(
+            "id: first, probe: { targets: brokers, \(probe) }",
+            "id: rest, pause: 1s, when: 'steps.first.results.exists(r, \(condition))'"
+        )
+        #expect(report.untried.isEmpty)
+    }
+
     @Test func `what is in doubt may still be under way`() throws {
         let report = try Self.report(
             "id: a, \(Self.act("[brokers[0]]")), if_in_doubt: b",
