@@ -17,6 +17,14 @@ struct ListBound {
         /// How long each of its elements is at most, where those are lists of which that can be told.
         var inner: Int?
 
+        /// How many elements all its lists have together; more than a run could ever walk are as good as no bound.
+        var flattened: Int? {
+            guard let most = self.most, let inner = self.inner, inner == 0 || most <= Int(Int32.max) / inner else {
+                return nil
+            }
+            return most * inner
+        }
+
         /// What holds if it is the one or the other.
         func joined(with other: Extent) -> Extent {
             let nodes = self.nodes.flatMap { own in other.nodes.map { own.union($0) } }
@@ -57,7 +65,7 @@ struct ListBound {
         case .binary(.add, let left, let right): self.join(left, right) { $0 + $1 }
         case .conditional(_, let yes, let no): self.join(yes, no) { max($0, $1) }
         case .call(let call) where call.name == "flatten" && call.arguments.isEmpty:
-            call.receiver.flatMap(self.bound).map { Extent(most: Extent.both($0.most, $0.inner, *), nodes: nil) }
+            call.receiver.flatMap(self.bound).map { Extent(most: $0.flattened, nodes: nil) }
         case .call(let call):
             // These give back what they are given, or less of it.
             ["reverse", "sort", "distinct", "slice"].contains(call.name) ? call.receiver.flatMap(self.bound) : nil

@@ -239,7 +239,7 @@ extension Comparands.Term {
         return term
     }
 
-    /// Sorted, rounded down, and such that one more is a number, too.
+    /// Sorted and rounded down; what an `Int64` cannot hold is left out.
     var wholeNumbers: [Int64] {
         Set(self.numbers.compactMap { Int64(exactly: $0.rounded(.down)) }).sorted()
     }

@@ -64,9 +64,8 @@ struct OracleReadings: Sendable {
     /// How long a list may be: empty, of one, and what its size is compared with.
     private static func sizes(of field: String, _ comparands: Comparands) -> [Int] {
         let counted = Comparands.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
-        return Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }.sorted().map(
-            Int.init
-        )
+        let sizes = Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }
+        return sizes.sorted().map(Int.init)
     }
 
     /// Series that are all alike, and two that differ where each is read.

@@ -261,13 +261,8 @@ struct PathMemory: Hashable, Sendable {
                     pair.first == pair.last
                     ? !mine.isEmpty && !others.isEmpty : mine.contains { own in others.contains { $0 != own } }
                 if isClash, let other = others.first {
-                    findings.append(
-                        Finding(
-                            property: .own(index),
-                            text:
-                                "'\(other)' was \(self.underWay.contains(other) ? "under way" : "in doubt, and may have been under way")"
-                        )
-                    )
+                    let how = self.underWay.contains(other) ? "under way" : "in doubt, and may have been under way"
+                    findings.append(Finding(property: .own(index), text: "'\(other)' was \(how)"))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
                 .everyPathPasses, .afterInDoubt, .possible:
