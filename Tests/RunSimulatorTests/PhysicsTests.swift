@@ -1,0 +1,51 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunSimulator
+import RunVocabulary
+import Testing
+
+/// What the pretend world must do as the real one does, or a rehearsal would flatter a runbook.
+@Suite struct PhysicsTests {
+    private static func rehearse(_ step: String, _ world: String) throws -> RehearsalResult {
+        let plan = try Rehearsing.plan(
+            text: "runbook: one\ntargets: { brokers: { role: kafka_broker } }\nsteps: [{ id: it, \(step) }]"
+        )
+        let head = "scenario: s\ncluster: { zookeeper: 3, brokers: 3 }\nstart: { at: 10s }\nuntil: 1h\n"
+        return try Rehearsing.run(plan, in: Rehearsing.scenario(text: head + world))
+    }
+
+    private static let inTurn =
+        "timeline: [{ at: 1s, kill: kafka1 }, { at: 2s, kill: kafka2 }, { at: 3s, kill: kafka3 }]"
+
+    @Test(arguments: [(0, false), (2, true)])
+    func `only the broker that fell last can lead again`(broker: Int, leads: Bool) throws {
+        let start = "run: { targets: '[brokers[\(broker)]]', service: kafka, do: start }, timeout: 5m"
+        let served = "verify: { kafka: { ask: [replication] }, expect: 'result.serving && result.offline == 0' }"
+        #expect(try (Self.rehearse("\(start), \(served)", Self.inTurn).outcome == .succeeded) == leads)
+    }
+
+    @Test(arguments: [(0, false), (2, true)])
+    func `only its disk has everything`(broker: Int, harms: Bool) throws {
+        let wipe = "run: { targets: '[brokers[\(broker)]]', command: [wipe], effect: wipes }"
+        #expect(try Self.rehearse(wipe, Self.inTurn).harms.isEmpty != harms)
+    }
+
+    @Test func `a command whose node is cut off meanwhile is in doubt`() throws {
+        let result = try Self.rehearse(
+            "run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 1m",
+            "durations: { command: 5s }\ntimeline: [{ at: 12s, cut: kafka1 }]"
+        )
+        _ = try result.entry(.note, "in doubt")
+    }
+
+    @Test(arguments: [
+        ("probe: { targets: brokers, tcp: { port: broker } }, timeout: 5s", "probe: 1m", 5),
+        ("run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 10s", "command: 50s", 25),
+    ])
+    func `nothing takes longer than the longest time counts on`(step: String, length: String, seconds: Int) throws {
+        #expect(try Self.rehearse(step, "durations: { \(length) }").duration == .seconds(Int64(seconds)))
+    }
+}

@@ -1,0 +1,31 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunJournal
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import SelfhealConfiguration
+import Testing
+import WorldAdapters
+
+@testable import SelfhealEngine
+
+@Suite struct CountedAlertTests {
+    // Goal: a count that was full has begun anew, which only the alerts before its window can tell the next daemon.
+    @Test(arguments: [(", times: 3 per 1m", 1), (", unless: { alert: Up, within: 1m }", 0)])
+    func `old alerts are gone through again where they are counted`(trigger: String, count: Int) async throws {
+        let plan = try PlanFixture.plan(
+            "runbook: heal\ntriggers: [{ alert: Down\(trigger) }]\nsteps: [{ id: rest, pause: 1s }]"
+        )
+        let fixture = Fixture()
+        let engine = try Engine.open(fixture.configuration)
+        let body = #"{"kind":"alert","name":"Down","labels":{}}"#
+        let hourAgo = engine.clock.now.milliseconds - 3_600_000
+        let row = AlertRow(runbook: "heal", subject: "a", began: "", at: hourAgo, body: body)
+        try await engine.answer(try await engine.store.takeAlerts([row]).compactMap { $0 }, "counted")
+        #expect(try await engine.countedAlerts(for: [plan], beside: []).count == count)
+        await engine.close()
+    }
+}
