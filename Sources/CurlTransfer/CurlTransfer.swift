@@ -28,20 +28,11 @@ package final class CurlTransfer: Sendable {
         }
     }
 
-    /// Whether the proxies named by the environment (`https_proxy` and its like) are used.
-    package enum ProxyUse: Hashable, Sendable {
-        /// Every connection goes where its URL says. Right for probes and for anything inside a cluster.
-        case direct
-        case environment
-    }
-
     private let web: TransferDriver
     private let mail: MailDispatcher
-    private let proxyUse: ProxyUse
 
-    package init(limits: Limits = Limits(), proxyUse: ProxyUse = .direct) {
+    package init(limits: Limits = Limits()) {
         CurlLibrary.initialize()
-        self.proxyUse = proxyUse
         self.web = TransferDriver(limits: limits)
         self.mail = MailDispatcher(limit: limits.mails)
     }
@@ -67,7 +58,7 @@ package final class CurlTransfer: Sendable {
     /// send it again if the server hung up without a word.
     package func perform(_ request: HTTPRequest) async throws(TransferError) -> HTTPResponse {
         let target = try request.target()
-        let transfer = Transfer(.request(request, proxyUse: self.proxyUse), to: target, timeout: request.timeout)
+        let transfer = Transfer(.request(request), to: target, timeout: request.timeout)
         let answer = try await self.finish(transfer)
         return HTTPResponse(
             status: answer.status,

@@ -43,7 +43,12 @@ extension EasyHandle {
 extension EasyHandle {
     fileprivate func takeBody(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard self.received.body.count + bytes.count <= self.received.bodyLimit else {
-            self.received.excess = "an answer of more than \(self.received.bodyLimit) bytes"
+            if self.received.truncatesBody {
+                let room = self.received.bodyLimit - self.received.body.count
+                unsafe self.received.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[..<room]))
+            } else {
+                self.received.excess = "an answer of more than \(self.received.bodyLimit) bytes"
+            }
             return false
         }
         unsafe self.received.body.append(contentsOf: bytes)

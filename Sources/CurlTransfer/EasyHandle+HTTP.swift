@@ -4,15 +4,23 @@
 internal import CLibcurl
 
 extension EasyHandle {
-    func prepare(_ request: HTTPRequest, proxyUse: CurlTransfer.ProxyUse) {
+    func prepare(_ request: HTTPRequest) {
         self.set(CURLOPT_URL, request.url)
         self.set(CURLOPT_HTTP_VERSION, CURL_HTTP_VERSION_1_1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, request.connectTimeout.wholeMilliseconds)
         self.set(CURLOPT_USERAGENT, "selfheal")
-        if proxyUse == .direct { self.set(CURLOPT_PROXY, "") }
+        switch request.proxy {
+        case .direct: self.set(CURLOPT_PROXY, "")
+        case .environment: break
+        case .url(let url):
+            self.set(CURLOPT_PROXY, url)
+            // Without this, `no_proxy` in the environment would override the explicit proxy.
+            self.set(CURLOPT_NOPROXY, "")
+        }
         if let path = request.unixSocket { self.set(CURLOPT_UNIX_SOCKET_PATH, path) }
         self.trust(request.trustedAuthorities)
         self.received.bodyLimit = request.responseLimit
+        self.received.truncatesBody = request.truncatesResponse
         self.askBeforeSending()
         // On a reused connection that dies silently libcurl repeats the request, whatever its method.
         if !request.isSafe { self.set(CURLOPT_FRESH_CONNECT, 1) }
@@ -50,6 +58,7 @@ extension HTTPRequest {
     func target() throws(TransferError) -> TransferTarget {
         let target = try TransferTarget(self.url, schemes: ["http", "https"])
         try self.validate(for: target)
+        _ = try self.proxy.target()
         return target
     }
 

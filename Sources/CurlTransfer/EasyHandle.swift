@@ -32,6 +32,8 @@ internal import CLibcurl
         var headerBytes = 0
         var body: [UInt8] = []
         var bodyLimit = 0
+        /// Whether a body over the limit ends the transfer successfully, with its first bytes.
+        var truncatesBody = false
         var dialogue = MailDialogue()
         /// The version of TLS that the two sides agreed on.
         var agreedProtocol: String?
@@ -58,7 +60,7 @@ internal import CLibcurl
         self.transfer = transfer
         self.prepareAny(transfer)
         switch transfer.work {
-        case .request(let request, let proxyUse): self.prepare(request, proxyUse: proxyUse)
+        case .request(let request): self.prepare(request)
         case .mail(let mail): self.prepare(mail, of: transfer)
         case .handshake(let handshake, let isProving): self.prepare(handshake, proving: isProving)
         }
@@ -171,7 +173,8 @@ extension EasyHandle {
         {
             return .success(Answer(status: 0, handshake: end))
         }
-        if result == CURLE_OK { return .success(self.answer) }
+        let isTruncated = result == CURLE_WRITE_ERROR && self.received.truncatesBody && self.received.excess == nil
+        if result == CURLE_OK || isTruncated { return .success(self.answer) }
         // We abort what is overdue when libcurl itself would still wait.
         let isOverdue = result == CURLE_ABORTED_BY_CALLBACK && transfer.isOverdue
         let failure = CurlFailure(

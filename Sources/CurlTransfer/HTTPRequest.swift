@@ -22,10 +22,13 @@ package struct HTTPRequest: Sendable {
     package var connectTimeout: Duration
     /// Most bytes of body to accept; one more refuses the answer as ``TransferError/Code/tooLarge``.
     package var responseLimit: Int
+    /// Whether a body over ``responseLimit`` is cut there instead of being refused.
+    package var truncatesResponse = false
     /// A socket in the file system to connect to, in place of the URL's host and port.
     package var unixSocket: String?
     /// A PEM file of the authorities to trust, in place of the system's.
     package var trustedAuthorities: String?
+    package var proxy: HTTPProxy
 
     package init(
         method: String = "GET",
@@ -36,7 +39,8 @@ package struct HTTPRequest: Sendable {
         connectTimeout: Duration = .seconds(5),
         responseLimit: Int = Self.defaultResponseLimit,
         unixSocket: String? = nil,
-        trustedAuthorities: String? = nil
+        trustedAuthorities: String? = nil,
+        proxy: HTTPProxy = .direct
     ) {
         self.method = method
         self.url = url
@@ -47,6 +51,7 @@ package struct HTTPRequest: Sendable {
         self.responseLimit = responseLimit
         self.unixSocket = unixSocket
         self.trustedAuthorities = trustedAuthorities
+        self.proxy = proxy
     }
 
     /// Whether HTTP itself promises that sending this twice does what sending it once does, and nothing lasting.

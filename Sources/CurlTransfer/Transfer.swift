@@ -24,7 +24,7 @@ struct Answer: Sendable {
 /// nothing that could have an effect leaves after that, so an error that says "did not arrive" stays true.
 final class Transfer: Sendable {
     enum Work: Sendable {
-        case request(HTTPRequest, proxyUse: CurlTransfer.ProxyUse)
+        case request(HTTPRequest)
         case mail(MailEnvelope)
         case handshake(TLSHandshake, proving: Bool)
     }

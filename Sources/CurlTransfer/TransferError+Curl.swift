@@ -32,16 +32,25 @@ extension TransferError {
             return
         }
         switch failure.result {
+        // A proxy that refuses the connection says nothing about the server behind it.
+        case CURLE_COULDNT_CONNECT where failure.proxy != nil, CURLE_COULDNT_RESOLVE_PROXY, CURLE_PROXY:
+            (code, isRetriable) = (.unreachable, true)
+            let proxy = failure.proxy.map { "the proxy \($0.origin)" } ?? "the proxy"
+            message = "cannot reach \(place) through \(proxy) (\(words)); check the proxy"
+        case CURLE_COULDNT_CONNECT where failure.systemError == ECONNREFUSED && failure.mayUseProxy:
+            (code, isRetriable) = (.unreachable, true)
+            message = "\(place) or its proxy refused the connection (\(words)); check that something listens there"
         case CURLE_COULDNT_CONNECT where failure.systemError == ECONNREFUSED:
             (code, isRetriable) = (.refused, true)
             message = "\(place) refused the connection; check that something listens there"
         case CURLE_COULDNT_CONNECT where [EHOSTUNREACH, ENETUNREACH, ETIMEDOUT, ENETDOWN].contains(failure.systemError):
             (code, isRetriable) = (.unreachable, true)
             message = "the network does not carry anything to \(place) (\(words)); check the way there"
+        // libcurl also reports local failures this way, such as no free port or no file descriptor.
         case CURLE_COULDNT_CONNECT:
-            (code, isRetriable) = (.refused, true)
+            (code, isRetriable) = (.unreachable, true)
             message = "cannot connect to \(place) (\(words)); check the address and the way there"
-        case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY:
+        case CURLE_COULDNT_RESOLVE_HOST:
             (code, isRetriable) = (.nameNotFound, true)
             message = "the name in \(origin) cannot be resolved; check its spelling and the resolver"
         case CURLE_OPERATION_TIMEDOUT where failure.transfer.isSent:
@@ -116,10 +125,23 @@ extension CurlFailure {
 
     /// Where the transfer went: the socket, if there is one, in place of the URL's host.
     var place: String {
-        if case .request(let request, _) = self.transfer.work, let path = request.unixSocket {
+        if case .request(let request) = self.transfer.work, let path = request.unixSocket {
             return "\(path) (\(self.transfer.target.origin))"
         }
         return self.transfer.target.origin
+    }
+
+    /// The request's explicit proxy, if it has one.
+    var proxy: TransferTarget? {
+        guard case .request(let request) = self.transfer.work else { return nil }
+        return try? request.proxy.target()
+    }
+
+    /// Whether the request follows an environment that names a proxy.
+    var mayUseProxy: Bool {
+        guard case .request(let request) = self.transfer.work, request.proxy == .environment else { return false }
+        let names = ["http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"]
+        return names.contains { unsafe getenv($0) != nil }
     }
 
     /// The reply that ended a mail, if a reply did and not the network.
@@ -150,7 +172,7 @@ extension CurlFailure {
 
     private var secrets: [String] {
         guard case .mail(let mail) = self.transfer.work, let credentials = mail.credentials else {
-            return self.transfer.target.secrets
+            return self.transfer.target.secrets + (self.proxy?.secrets ?? [])
         }
         return [credentials.password.reveal()].filter { !$0.isEmpty }
     }
