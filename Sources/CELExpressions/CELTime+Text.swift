@@ -246,6 +246,7 @@ private struct ByteScanner {
         case "m": return 60_000_000_000
         case "h": return 3_600_000_000_000
         case "d": return 86_400_000_000_000
+        case "w": return 604_800_000_000_000
         default: return nil
         }
     }

@@ -127,9 +127,9 @@ extension Milliseconds: CustomStringConvertible {
         }
     }
 
-    /// Reads `500ms`, `30s`, `5m`, `2h`, `1d` and their concatenations in falling order (`1m30s`).
+    /// Reads `500ms`, `30s`, `5m`, `1.5h`, `1d`, `1w` and their concatenations in falling order (`1m30s`).
     ///
-    /// - Returns: `nil` when the text is no duration: no unit, an unknown one, a sign, or more than a hundred years.
+    /// - Returns: `nil` if the text has no unit, an unknown unit, a sign, a fraction of a millisecond, or more than a hundred years.
     package init?(text: String) {
         var total: Int64 = 0
         var largestAllowed = Int64.max
@@ -139,24 +139,16 @@ extension Milliseconds: CustomStringConvertible {
             return nil
         }
         while index < bytes.endIndex {
-            var number: Int64?
-            while index < bytes.endIndex, (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(bytes[index]) {
-                let (product, tooLong) = (number ?? 0).multipliedReportingOverflow(by: 10)
-                let (sum, tooLongInAll) = product.addingReportingOverflow(Int64(bytes[index] - UInt8(ascii: "0")))
-                guard !tooLong, !tooLongInAll else {
-                    return nil
-                }
-                number = sum
-                index = bytes.index(after: index)
-            }
-            guard let number, let (unit, next) = Self.unit(in: bytes, at: index), unit < largestAllowed else {
+            guard let (digits, scale) = Self.decimal(in: bytes, at: &index),
+                let (unit, next) = Self.unit(in: bytes, at: index), unit < largestAllowed
+            else {
                 return nil
             }
             index = next
             largestAllowed = unit
-            let (product, tooLong) = number.multipliedReportingOverflow(by: unit)
-            let (sum, tooLongInAll) = total.addingReportingOverflow(product)
-            guard !tooLong, !tooLongInAll else {
+            let (product, tooLong) = digits.multipliedReportingOverflow(by: unit)
+            let (sum, tooLongInAll) = total.addingReportingOverflow(product / scale)
+            guard !tooLong, !tooLongInAll, product % scale == 0 else {
                 return nil
             }
             total = sum
@@ -165,6 +157,23 @@ extension Milliseconds: CustomStringConvertible {
             return nil
         }
         self.count = total
+    }
+
+    /// Reads a number with an optional fraction as `digits / scale`: `1.5` is 15 / 10.
+    private static func decimal(
+        in bytes: String.UTF8View,
+        at index: inout String.UTF8View.Index
+    ) -> (digits: Int64, scale: Int64)? {
+        let run = bytes[index...].prefix { $0 == UInt8(ascii: ".") || $0 &- UInt8(ascii: "0") < 10 }
+        index = run.endIndex
+        let parts = run.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        let places = parts.count == 2 ? parts[1].count : 0
+        guard parts.count <= 2, places <= 9, !parts.contains(where: \.isEmpty),
+            let digits = Int64(String(decoding: parts.joined(), as: UTF8.self))
+        else {
+            return nil
+        }
+        return (digits, (0..<places).reduce(1) { scale, _ in scale * 10 })
     }
 
     /// A hundred years: sums and small multiples of what people write cannot overflow.
@@ -182,6 +191,7 @@ extension Milliseconds: CustomStringConvertible {
         let second = next < bytes.endIndex ? bytes[next] : 0
         let isLong = (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(second)
         switch (bytes[start], isLong) {
+        case (UInt8(ascii: "w"), false): return (604_800_000, next)
         case (UInt8(ascii: "d"), false): return (86_400_000, next)
         case (UInt8(ascii: "h"), false): return (3_600_000, next)
         case (UInt8(ascii: "m"), false): return (60_000, next)

@@ -20,7 +20,7 @@ extension Diagnostic {
 
     /// `5 minutes` as `5m`.
     private static func shortened(_ text: String) -> String? {
-        let number = text.prefix { $0.isASCII && $0.isNumber }
+        let number = text.prefix { $0.isASCII && $0.isNumber || $0 == "." }
         let word = text.dropFirst(number.count).drop { $0 == " " }.lowercased()
         let unit = Self.unitWords.first {
             $0.contains(word) || word.last == "s" && $0.dropFirst().contains(String(word.dropLast()))
@@ -30,7 +30,7 @@ extension Diagnostic {
 
     private static let unitWords = [
         ["ms", "msec", "millisecond"], ["s", "sec", "second"], ["m", "min", "minute"], ["h", "hr", "hour"],
-        ["d", "day"],
+        ["d", "day"], ["w", "wk", "week"],
     ]
 
     package static func secretSetting(_ name: String, at span: SourceSpan) -> Self {

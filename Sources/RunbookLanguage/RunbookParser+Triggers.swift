@@ -25,7 +25,7 @@ extension RunbookParser {
         let holdsFor = reader.duration("for")
         let labels = reader.named("labels", "a mapping of labels to values")
         let parameters = reader.named("parameters", "a mapping of parameters to labels or expressions")
-        let timezone = reader.text("timezone")
+        var timezone = reader.text("timezone")
         let catchUp = reader.word("catch_up", AlertSyntax.CatchUp.self)
         let times = reader.text("times").flatMap(self.rateLimit)
         let unless = reader.take("unless").flatMap { self.callOff($0, of: kinds.first?.key.text) }
@@ -38,7 +38,7 @@ extension RunbookParser {
             let kind: AlertSyntax.Kind =
                 pair.key.text == "cron" ? .cron : pair.key.text == "webhook" ? .webhook : .alert
             guard let text = reader.text(pair.value, pair.key.text),
-                let name = kind == .cron ? self.time(text, pair.value) : text
+                let name = kind == .cron ? self.time(text, pair.value, &timezone) : text
             else {
                 return
             }
@@ -118,9 +118,13 @@ extension RunbookParser {
         }
     }
 
-    private func time(_ text: Spanned<String>, _ node: YAMLNode) -> Spanned<String>? {
+    private func time(_ text: Spanned<String>, _ node: YAMLNode, _ timezone: inout Spanned<String>?) -> Spanned<String>?
+    {
         do throws(CronSchedule.Mistake) {
-            return Spanned(try CronSchedule(text.value).text, at: text.span)
+            let schedule = try CronSchedule(text.value)
+            let zone = try schedule.timezone(beside: timezone?.value)
+            timezone = timezone ?? zone.map { Spanned($0, at: text.span) }
+            return Spanned(schedule.text, at: text.span)
         } catch {
             let span = node.scalar.map { $0.span(ofUTF8Range: error.place) } ?? text.span
             self.sink.report(.badTime(error, at: span))

@@ -38,21 +38,21 @@ extension ConfigurationReader {
         defer { reader.finish() }
         let (from, to, cron) = (reader.text("from"), reader.text("to"), reader.take("cron"))
         let lasts = self.span("lasts", least: .minutes(1), &reader)
-        let timezone = reader.text("timezone")
+        var timezone = reader.text("timezone")
         let runbooks = reader.texts("runbooks")
-        self.windowNaming.names.zones += timezone.map { [$0] } ?? []
         self.windowNaming.names.runbooks += runbooks ?? []
         let because = reader.text("because")?.value ?? ""
         let times: MaintenanceWindow.Times?
         switch (from, to, cron, lasts) {
         case (let from?, let to?, nil, nil): times = self.once(from, to)
-        case (nil, nil, let cron?, let lasts?): times = self.recurring(cron, lasts, &reader)
+        case (nil, nil, let cron?, let lasts?): times = self.recurring(cron, lasts, &timezone, &reader)
         // What is wrong with the length has been said.
         case (nil, nil, .some, nil) where reader.keySpan("lasts") != nil: times = nil
         default:
             self.sink.report(.badWindow("a window has 'from' and 'to', or 'cron' and 'lasts'", at: node.span))
             times = nil
         }
+        self.windowNaming.names.zones += timezone.map { [$0] } ?? []
         return times.map { times in
             MaintenanceWindow(
                 times: times,
@@ -84,6 +84,7 @@ extension ConfigurationReader {
     private func recurring(
         _ cron: YAMLNode,
         _ lasts: Spanned<Milliseconds>,
+        _ timezone: inout Spanned<String>?,
         _ reader: inout MappingReader
     ) -> MaintenanceWindow.Times? {
         guard lasts.value <= MaintenanceWindow.longest else {
@@ -94,7 +95,10 @@ extension ConfigurationReader {
             return nil
         }
         do throws(CronSchedule.Mistake) {
-            return .recurring(try CronSchedule(text.value), lasts: lasts.value)
+            let schedule = try CronSchedule(text.value)
+            let zone = try schedule.timezone(beside: timezone?.value)
+            timezone = timezone ?? zone.map { Spanned($0, at: text.span) }
+            return .recurring(schedule, lasts: lasts.value)
         } catch {
             let span = cron.scalar.map { $0.span(ofUTF8Range: error.place) } ?? text.span
             self.sink.report(.badWindowTime(error.message, error.help, at: span))

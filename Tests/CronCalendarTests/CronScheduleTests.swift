@@ -11,15 +11,19 @@ import Testing
     // MARK: Reading
 
     @Test(arguments: [
-        ("", 0..<0, "0 fields"), ("30 3 * *", 0..<8, "4 fields"), ("0 30 3 * * sun", 11..<14, "6 fields"),
-        ("@daily", 0..<6, "five fields"), ("60 3 * * *", 0..<2, "no minute"), ("5 24 * * *", 2..<4, "no hour"),
+        ("", 0..<0, "no fields"), ("30 3 * *", 0..<8, "4 fields"), ("15 30 3 * * sun", 0..<2, "second"),
+        ("@reboot", 0..<7, "not a schedule"), ("60 3 * * *", 0..<2, "no minute"), ("5 24 * * *", 2..<4, "no hour"),
         ("5 3 0 * *", 4..<5, "no day"), ("5 3 * 13 *", 6..<8, "no month"), ("5 3 * * 8", 8..<9, "no weekday"),
         ("5 3 * * funday", 8..<14, "no weekday"), ("5 3 * jan,foo *", 10..<13, "no month"),
         ("5,,7 3 * * *", 2..<2, "no minute"), ("-5 3 * * *", 0..<0, "no minute"), ("5- 3 * * *", 2..<2, "no minute"),
         ("9-5 3 * * *", 0..<3, "upwards"), ("1-2-3 3 * * *", 0..<5, "no minute"), ("*/0 3 * * *", 2..<3, "no step"),
-        ("*/60 3 * * *", 2..<4, "no step"), ("*/ 3 * * *", 2..<2, "no step"), ("5/10 3 * * *", 0..<4, "a range"),
-        ("0 3 30 feb *", 4..<10, "never"), ("0 3 31 4,6,9,11 *", 4..<15, "never"), ("0 3 ? * *", 4..<5, "no day"),
-        ("0 3 L * *", 4..<5, "no day"), ("0 003 * * *", 2..<5, "no hour"), ("１ 3 * * *", 0..<3, "no minute"),
+        ("*/90 3 * * *", 2..<4, "no step"), ("*/ 3 * * *", 2..<2, "no step"), ("0 9-5 * * *", 2..<5, "upwards"),
+        ("0 3 30 feb *", 4..<10, "never"), ("0 3 31 4,6,9,11 *", 4..<15, "never"), ("0 ? * * *", 2..<3, "no hour"),
+        ("0 3 15W * *", 4..<7, "no day"), ("@every 7m", 7..<9, "does not divide"),
+        ("0 0 12 ? * 2-6", 11..<14, "ambiguous"), ("0 12 * * ? 2031", 11..<15, "year"),
+        ("H 3 * * *", 0..<1, "no minute"),
+        ("0 3 * * mon#6", 12..<13, "1 to 5"), ("0 3 * * * /usr/bin/backup", 10..<25, "no weekday"),
+        ("0 003 * * *", 2..<5, "no hour"), ("１ 3 * * *", 0..<3, "no minute"),
     ])
     func `a mistake is named at its place`(text: String, place: Range<Int>, words: String) {
         do throws(CronSchedule.Mistake) {
@@ -48,6 +52,45 @@ import Testing
     func `the next time is the first that fits`(text: String, after: String, expected: String) throws {
         let next = try CronSchedule(text).next(after: try Zones.moment(after), in: .utc)
         #expect(next == (try Zones.moment(expected)))
+    }
+
+    @Test(arguments: [
+        ("@daily", "0 0 * * *"), ("@HOURLY", "0 * * * *"), ("@weekly", "0 0 * * sun"), ("@monthly", "0 0 1 * *"),
+        ("@annually", "0 0 1 jan *"), ("@every 15m", "0,15,30,45 * * * *"), ("@every 1h", "0 * * * *"),
+        ("@every 8h", "0 0,8,16 * * *"), ("@every 24h", "0 0 * * *"), ("5/20 3 * * *", "5,25,45 3 * * *"),
+        ("*/60 */24 * * *", "0 0 * * *"), ("0 3 ? * MONDAY", "0 3 * * 1"), ("0 3 1 Sept ?", "0 3 1 9 *"),
+        ("0 22-1 * * *", "0 22,23,0,1 * * *"), ("0 0 * * fri-mon", "0 0 * * 5,6,0,1"),
+        ("0 0 1 nov-feb *", "0 0 1 11,12,1,2 *"), ("0 30 3 * * sun", "30 3 * * 0"),
+        ("0 0/30 12 ? * MON-FRI *", "0,30 12 * * 1-5"), ("15 10 ? * TUE *", "15 10 * * 2"),
+        ("0 12 * * ? *", "0 12 * * *"),
+    ])
+    func `a schedule from another scheduler fires like its five fields`(text: String, plain: String) throws {
+        let (schedule, reference) = (try CronSchedule(text), try CronSchedule(plain))
+        var moment = try Zones.moment("2026-11-21T00:00:00Z")
+        for _ in 0..<8 {
+            let expected = try #require(reference.next(after: moment, in: .utc))
+            #expect(schedule.next(after: moment, in: .utc) == expected)
+            moment = expected
+        }
+        // Plans store the text and parse it again.
+        #expect(try CronSchedule(schedule.text) == schedule)
+    }
+
+    @Test(arguments: [
+        ("0 0 L * *", "2028-02-29T00:00:00Z"), ("0 0 * * friL", "2028-02-25T00:00:00Z"),
+        ("0 0 * * 2L", "2028-02-29T00:00:00Z"), ("0 0 * * mon#2", "2028-02-14T00:00:00Z"),
+        ("0 0 * * 3#5", "2028-03-29T00:00:00Z"),
+    ])
+    func `last days and numbered weekdays follow the month`(text: String, expected: String) throws {
+        let next = try CronSchedule(text).next(after: try Zones.moment("2028-02-01T12:00:00Z"), in: .utc)
+        #expect(next == (try Zones.moment(expected)))
+    }
+
+    @Test func `a prefix names the time zone, and must agree with the timezone key`() throws {
+        let schedule = try CronSchedule("CRON_TZ=Europe/Berlin 0 3 * * *")
+        #expect(schedule.text == "0 3 * * *")
+        #expect(try schedule.timezone(beside: nil) == "Europe/Berlin")
+        #expect(throws: CronSchedule.Mistake.self) { try schedule.timezone(beside: "Asia/Tokyo") }
     }
 
     // MARK: When clocks are set

@@ -96,7 +96,7 @@ import Testing
             ("soon", "'soon' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
             ("-5s", "'-5s' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
             ("5 s", "'5 s' is no duration", "did you mean '5s'?"),
-            ("1.5h", "'1.5h' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("1,5h", "'1,5h' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
             ("30s1m", "'30s1m' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
             ("999999999999d", "'999999999999d' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
         ]
