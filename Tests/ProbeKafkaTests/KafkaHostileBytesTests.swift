@@ -95,9 +95,14 @@ import Testing
 
     @Test func `noise is refused`() {
         var random = SeededGenerator(seed: 7)
+        var accepted: [String] = []
         for round in 0..<10_000 {
             let noise = (0..<random.pick(below: 200)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
-            _ = Self.all[round % Self.all.count].read([0, 0, 0, 9] + noise)
+            let reader = round % Self.all.count
+            if Self.all[reader].read([0, 0, 0, 9] + noise) {
+                accepted.append("reader \(reader): \(noise)")
+            }
         }
+        #expect(accepted.isEmpty)
     }
 }

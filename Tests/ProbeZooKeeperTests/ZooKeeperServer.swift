@@ -5,6 +5,8 @@ import Foundation
 import Glibc
 import ProbeZooKeeper
 import Probes
+import TestSupport
+import Testing
 
 /// A real ZooKeeper server of Debian's package, as a child of the tests.
 final class ZooKeeperServer {
@@ -88,9 +90,9 @@ final class ZooKeeperServer {
     }
 
     /// Stops the server in its tracks: it takes connections and never answers.
-    func freeze() {
-        guard let process else { return }
-        kill(process.processIdentifier, SIGSTOP)
+    func freeze() async throws {
+        let process = try #require(self.process)
+        try #require(await freezeProcess(process.processIdentifier))
     }
 
     /// Waits until the server has ended by itself.

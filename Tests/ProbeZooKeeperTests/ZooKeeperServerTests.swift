@@ -58,7 +58,7 @@ struct ZooKeeperServerTests {
         #expect(report.clusterID == "xyz")
         #expect(report.problem == nil)
 
-        server.freeze()
+        try await server.freeze()
         var impatient = server.probe
         impatient.timeout = .milliseconds(200)
         let frozen = ZooKeeperReport(

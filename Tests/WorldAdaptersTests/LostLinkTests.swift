@@ -60,6 +60,13 @@ import WorldAdapters
         )
     }
 
+    /// Logs in and prepares the receipts, so that a short timeout is not used up before its command begins.
+    private func connect(_ runner: ReceiptCommandRunner) async throws {
+        var act = self.act(timeout: .minutes(2))
+        (act.effect, act.command) = ("run.connect.alpha.1.0", .arguments(["true"]))
+        try #require(await runner.run(act, on: self.node) { _ in }.ending == .exited(status: 0))
+    }
+
     private func pid() async throws -> pid_t {
         let end = ContinuousClock.now + .seconds(90)
         while ContinuousClock.now < end {
@@ -114,7 +121,8 @@ import WorldAdapters
     {
         defer { self.clean() }
         let runner = try self.runner()
-        let act = self.act(timeout: .seconds(3))
+        try await self.connect(runner)
+        let act = self.act(timeout: .seconds(8))
         async let report = runner.run(act, on: self.node) { _ in }
         let pid = try await self.pid()
         self.server.stop()
@@ -131,7 +139,8 @@ import WorldAdapters
     @Test func `a command whose time is up while the link stays cut is in doubt`() async throws {
         defer { self.clean() }
         let runner = try self.runner(stop: .seconds(1), slack: .seconds(1))
-        let act = self.act(timeout: .seconds(2))
+        try await self.connect(runner)
+        let act = self.act(timeout: .seconds(8))
         async let report = runner.run(act, on: self.node) { _ in }
         _ = try await self.pid()
         self.server.stop()
