@@ -433,7 +433,8 @@ package struct WatchedRunbook: Hashable, Sendable {
         let conditions = self.watches.indices.map { index in
             let trigger = self.watches[index].trigger
             let counted = self.comings.text(index, trigger.times, at: moment)
-            return "'\(trigger.condition.text)' \(counted ?? self.idleWords(of: index))"
+            return (counted ?? self.idleWords(of: index)).map { "'\(trigger.condition.text)' \($0)" }
+                ?? self.watches[index].explanation
         }
         let alerts = (self.plan.alerts ?? []).map {
             $0.kind == .cron ? "'\($0.text)' has not come" : "no '\($0.text)' asks for it"
@@ -441,9 +442,10 @@ package struct WatchedRunbook: Hashable, Sendable {
         return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
     }
 
-    private func idleWords(of index: Int) -> String {
+    /// Why a condition that holds starts nothing; `nil` if it does not hold.
+    private func idleWords(of index: Int) -> String? {
         guard let since = self.watches[index].holdsSince else {
-            return "does not hold"
+            return nil
         }
         let came = since + self.watches[index].trigger.holdsFor
         guard let unless = self.watches[index].trigger.unless, let called = self.calledOff[index], called >= came else {

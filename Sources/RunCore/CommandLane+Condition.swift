@@ -47,7 +47,8 @@ extension CommandLane {
         switch context.verdict(on: requirement) {
         case .holds: self.act(step, &context)
         case .fails:
-            let reason = context.evidence(against: requirement) ?? "'\(requirement.text)' does not hold"
+            let clauses = context.explanation(ofFalse: requirement)
+            let reason = context.evidence(against: requirement).map { "\($0): \(clauses)" } ?? clauses
             self.finish(.refused, reason: reason, step, &context)
         case .unknown(let why):
             let reason =

@@ -51,18 +51,22 @@ extension CommandLane {
         let results = verify.probe.results(from: reports, for: self.target.map { [$0] } ?? [], context)
         let result = results.first ?? .null
         var proof = proof
-        switch context.verdict(on: verify.expect, with: ["result": result, "results": .list(results)]) {
+        let names: NamedValues = ["result": result, "results": .list(results)]
+        let isLastProbe = context.now + verify.every >= proof.until
+        switch context.verdict(on: verify.expect, with: names) {
         case .holds:
             self.finish(.succeeded, reason: proof.doubt.map { "\($0.reason); verified" }, step, &context)
             return
         case .fails:
-            proof.last = "'\(verify.expect.text)' does not hold"
+            proof.last =
+                isLastProbe
+                ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
             proof.isKnown = true
         case .unknown(let why):
             proof.last = "'\(verify.expect.text)' cannot be told: \(why)"
             proof.isKnown = false
         }
-        guard context.now + verify.every < proof.until else {
+        guard !isLastProbe else {
             self.giveUp(proof, step, &context)
             return
         }

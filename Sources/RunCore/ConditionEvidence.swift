@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// Explains a long condition that did not hold by the values that it read, which tell an operator more than its text.
+/// Explains a long condition that is false or unknown by the facts that it read, which tell an operator more than its text.
 ///
 /// Runs of the first release keep the text, because their approval digests may cover it.
 extension RunContext {

@@ -139,19 +139,24 @@ extension RunContext {
 
     /// The same with every name looked up as a whole, which finds the words for what is wrong.
     private func evaluate(byName expression: CELExpression, with extra: NamedValues) -> CELValue {
-        var variables: [String: CELValue] = [:]
-        for name in expression.freeNames {
-            variables[name] = extra[name] ?? self.value(ofRoot: name)
-        }
         do {
             return try expression.evaluate(
-                CELActivation(variables),
+                CELActivation(self.variables(of: expression, with: extra)),
                 hostFunctions: HostFunctions.table,
                 costLimit: Self.costLimit
             )
         } catch {
             return .unknown(CELUnknown(error.message))
         }
+    }
+
+    /// The values of the names that an expression reads.
+    func variables(of expression: CELExpression, with extra: NamedValues) -> [String: CELValue] {
+        var variables: [String: CELValue] = [:]
+        for name in expression.freeNames {
+            variables[name] = extra[name] ?? self.value(ofRoot: name)
+        }
+        return variables
     }
 
     func evaluate(_ expression: Expression, with extra: NamedValues = [:]) -> CELValue {

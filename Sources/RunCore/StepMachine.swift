@@ -258,7 +258,7 @@ struct StepMachine: Hashable, Sendable {
         }
         switch context.verdict(on: guardExpression) {
         case .holds: return self.prepare(&context)
-        case .fails: return StepCompletion(.skipped, reason: "'\(guardExpression.text)' does not hold")
+        case .fails: return StepCompletion(.skipped, reason: context.explanation(ofFalse: guardExpression))
         case .unknown(let reason):
             return StepCompletion(.refused, reason: "'\(guardExpression.text)' cannot be told: \(reason)")
         }

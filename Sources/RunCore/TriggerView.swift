@@ -143,11 +143,17 @@ struct TriggerView: Hashable, Sendable {
     /// What the condition said, as long as it cannot say anything else.
     var settled: Verdict? { self.isNeverSettled ? nil : self.verdict }
 
-    mutating func verdict(on trigger: PlanTrigger, in context: RunContext) -> Verdict {
+    /// The selections as the condition sees them now.
+    var lists: NamedValues {
         var lists: NamedValues = [:]
         for (name, places) in self.selections {
             lists.set(name, to: .list(places.map { self.sights[$0].value }))
         }
+        return lists
+    }
+
+    mutating func verdict(on trigger: PlanTrigger, in context: RunContext) -> Verdict {
+        let lists = self.lists
         var verdict = context.verdict(on: trigger.condition, with: lists)
         for argument in trigger.parameters ?? [] where verdict == .holds {
             verdict = self.give(argument.name, context.evaluate(argument.value, with: lists), of: context.plan)

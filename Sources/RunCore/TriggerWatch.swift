@@ -82,6 +82,11 @@ package struct TriggerWatch: Hashable, Sendable {
     /// Since when the condition holds, if it does.
     package var holdsSince: Instant? { self.span?.since }
 
+    /// Says which clauses of the condition are false, and with which values.
+    package var explanation: String {
+        self.context.explanation(ofFalse: self.trigger.condition, with: self.view.lists)
+    }
+
     /// What it gives to a run, while it holds.
     package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
 

@@ -132,9 +132,15 @@ struct WatchMachine: Hashable, Sendable {
 
     private func giveUp(_ action: WaitAction, _ step: StepMachine, _ context: RunContext) -> StepCompletion {
         let timeout = step.timeout ?? action.timeout
-        let evidence = self.streak == 0 ? context.evidence(against: action.until, in: self.reports) : nil
+        let results = action.probe.results(from: self.reports, for: self.order.targets, context)
+        var evidence: String?
+        if self.streak == 0 {
+            evidence =
+                context.explanation(ofFalse: action.until, on: results)
+                ?? context.evidence(against: action.until, in: self.reports)
+        }
         var completion = StepCompletion(.timedOut, reason: "not within \(timeout): \(evidence ?? self.lastReason)")
-        completion.results = action.probe.results(from: self.reports, for: self.order.targets, context)
+        completion.results = results
         return completion
     }
 }

@@ -119,7 +119,9 @@ import Testing
         )
         run = try Transcript(of: run, parameters: ["way": .string("hard")])
         #expect(try run.start() == [])
-        #expect(run.left == ["heal/stop skipped: 'parameters.how == 'gently'' does not hold"])
+        #expect(
+            run.left == ["heal/stop skipped: 'parameters.how == 'gently'' does not hold (parameters.how is \"hard\")"]
+        )
     }
 
     @Test func `a value that is none of an enum's is refused before anything happens`() throws {

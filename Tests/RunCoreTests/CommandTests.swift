@@ -87,7 +87,8 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act start kafka on b1"])
         run.now = run.now + .seconds(11)
         #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
-        let reason = "b2: 'size(ensemble.filter(n, n.serving)) >= 2' does not hold"
+        let reason =
+            "b2: 'size(ensemble.filter(n, n.serving)) >= 2' does not hold (size(ensemble.filter(n, n.serving)) is 1)"
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish failed: \(reason)"])
         #expect(run.left == ["act refused: \(reason)"])
     }

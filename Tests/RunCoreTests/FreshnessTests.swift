@@ -18,7 +18,7 @@ import Testing
         run = try Transcript(text)
         try run.start()
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish succeeded"])
-        #expect(run.left == ["act skipped: 'ensemble.all(n, n.serving)' does not hold"])
+        #expect(run.left == ["act skipped: 'n.serving' does not hold for zk2, zk3"])
 
         run = try Transcript(text)
         try run.start()

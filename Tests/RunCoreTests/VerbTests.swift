@@ -110,6 +110,19 @@ import Testing
         #expect(try run.probed(all) == ["finish succeeded"])
     }
 
+    @Test func `a wait that times out names the false clause, the node and the values`() throws {
+        let until = "size(results) == 3 && results.all(r, r.answered && r.target.name != 'zk2')"
+        var run = try Transcript(
+            runbook(
+                "  - id: up\n    wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: \"\(until)\", every: 1m }\n    timeout: 1m"
+            )
+        )
+        try run.start()
+        try run.probed(serving("zk1", "zk2", "zk3"))
+        let clause = "'r.target.name != 'zk2'' does not hold for zk2 (r.target.name is \"zk2\")"
+        #expect(try run.wake() == ["finish failed: not within 1m: \(clause)"])
+    }
+
     @Test func `a wait whose time is up says what was missing`() throws {
         var run = try Transcript(
             runbook(
@@ -121,8 +134,8 @@ import Testing
         try run.wake()
         try run.probed(serving(down: ["zk1", "zk2", "zk3"]))
         // The last rest is cut short by the timeout.
-        #expect(try run.wake() == ["finish failed: not within 1m: 'result.open' does not hold"])
-        #expect(run.left == ["up timed_out: not within 1m: 'result.open' does not hold"])
+        #expect(try run.wake() == ["finish failed: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
+        #expect(run.left == ["up timed_out: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
     }
 
     @Test(arguments: [("tcp: { port: client }", 5), ("ssh: { command: [uptime] }", 30)] as [(String, Int64)])
