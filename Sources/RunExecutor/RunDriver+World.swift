@@ -59,7 +59,8 @@ extension Notice {
             severity: .critical,
             message: """
                 Approval needed (\(gate.needed) of \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)
-                To answer: selfheal approve \(run) \(gate.step), or: selfheal deny \(run) \(gate.step)
+                To approve: selfheal approve \(gate.voteArguments(in: run))
+                To refuse: selfheal deny \(gate.voteArguments(in: run))
                 """
         )
     }

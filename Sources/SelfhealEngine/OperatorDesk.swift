@@ -45,12 +45,23 @@ package struct OperatorDesk: Sendable {
         about run: any ReachableRun
     ) async throws -> OperatorAnswer {
         switch request {
+        case .question(_, let step):
+            if case .failure(let refusal) = self.speaker(unixUser), !self.allowsSpeakingForOthers {
+                return .refused(refusal.text)
+            }
+            switch GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id) {
+            case .failure(let refusal): return .refused(refusal.text)
+            case .success(let gate):
+                var answer = OperatorAnswer.done("Run \(run.id) asks at '\(gate.step)':\n\(gate.message)")
+                answer.digest = gate.digest
+                return answer
+            }
         case .vote(_, let step, let decision, let digest, let comment, let other):
             switch self.voter(unixUser, speakingFor: other) {
             case .failure(let refusal): return .refused(refusal.text)
             case .success(let person):
-                let cast = Cast(person: person, decision: decision, digest: digest, comment: comment)
-                return try await self.vote(cast, at: StepKey(step), of: run)
+                let cast = Cast(person: person, decision: decision, comment: comment)
+                return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
             }
         case .cancel(_, let because):
             switch self.speaker(unixUser) {
@@ -115,28 +126,31 @@ package struct OperatorDesk: Sendable {
     private struct Cast: Sendable {
         let person: Person
         let decision: OperatorRequest.VoteDecision
-        let digest: String?
         let comment: String
     }
 
-    private func vote(_ cast: Cast, at step: StepKey, of run: any ReachableRun) async throws -> OperatorAnswer {
+    private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> OperatorAnswer {
         let machine = try await run.machine()
-        guard let gate = machine.openGates.first(where: { $0.gate.step == step })?.gate else {
-            let open = machine.openGates.map { "'\($0.gate.step)'" }.joined(separator: ", ")
-            let hint = open.isEmpty ? "no gate of it is open" : "open is \(open)"
-            return .refused("run \(run.id) does not wait for an approval at '\(step)': \(hint)")
+        let gate: Gate
+        switch choice.gate(in: machine, of: run.id) {
+        case .failure(let refusal): return .refused(refusal.text)
+        case .success(let found): gate = found
         }
+        // Not journaled: in a journal, a vote that matches no gate is an error.
+        guard choice.digest.map(gate.hasDigest) ?? true else {
+            return .refused(
+                "the vote of \(cast.person.name) does not count: \(VoteRefusal.otherDigest.rawValue); "
+                    + "'selfheal show \(run.id)' prints the current question"
+            )
+        }
+        let step = gate.step
         let vote = Vote(
             person: cast.person.name,
             roles: cast.person.roles,
             decision: cast.decision == .granted ? .granted : .denied,
-            digest: cast.digest ?? gate.digest,
+            digest: gate.digest,
             comment: cast.comment
         )
-        // Not journaled: in a journal, a vote that matches no gate is an error.
-        guard vote.digest == gate.digest else {
-            return .refused("the vote of \(vote.person) does not count: \(VoteRefusal.otherDigest.rawValue)")
-        }
         let forecast = try Self.notes(of: machine) { .voted(step, vote, at: $0) }
         if machine.isAskedWhetherToBegin, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()

@@ -132,7 +132,7 @@ package struct OperatorLine: Sendable {
             )
             let isOver = try await StoredRun(id: run, store: store).machine().outcome
             await store.close()
-            if answer.isDone {
+            if answer.isDone, answer.digest == nil {
                 answer.text +=
                     isOver.map { "; it has ended: \($0.rawValue)" }
                     ?? "; no engine is running: 'selfheal resume \(run)' goes on with it"

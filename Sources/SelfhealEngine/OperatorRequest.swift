@@ -3,7 +3,17 @@
 
 /// What an operator says to a run, from another terminal or to a store that nobody holds.
 package enum OperatorRequest: Hashable, Sendable, Codable {
-    case vote(run: String, step: String, decision: VoteDecision, digest: String?, comment: String, speakingFor: String?)
+    /// Asks for the question of an open gate. Without `step`, the run must have exactly one.
+    case question(run: String, step: String?)
+    /// Without `step`, the vote is for the gate with this digest, or for the only open one.
+    case vote(
+        run: String,
+        step: String?,
+        decision: VoteDecision,
+        digest: String?,
+        comment: String,
+        speakingFor: String?
+    )
     case cancel(run: String, because: String)
     case settle(run: String, step: String, target: String?, happened: Bool, because: String)
 
@@ -14,7 +24,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
 
     package var run: String {
         switch self {
-        case .vote(let run, _, _, _, _, _), .cancel(let run, _), .settle(let run, _, _, _, _): run
+        case .question(let run, _), .vote(let run, _, _, _, _, _), .cancel(let run, _), .settle(let run, _, _, _, _):
+            run
         }
     }
 }
@@ -23,6 +34,8 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
 package struct OperatorAnswer: Hashable, Sendable, Codable {
     package var isDone: Bool
     package var text: String
+    /// The digest of the gate, in the answer to a `question`.
+    package var digest: String?
 
     package init(isDone: Bool, text: String) {
         self.isDone = isDone

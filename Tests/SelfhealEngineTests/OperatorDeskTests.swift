@@ -18,7 +18,7 @@ import WorldAdapters
     }
 
     private func vote(
-        _ step: String = "allow",
+        _ step: String? = "allow",
         _ decision: OperatorRequest.VoteDecision = .granted,
         as other: String? = nil,
         digest: String? = nil
@@ -37,6 +37,22 @@ import WorldAdapters
         #expect(second == .done("lin approved 'allow': 2 of 2"))
         let late = try await desk.answer(self.vote(), from: "you", about: run)
         #expect(!late.isDone)
+    }
+
+    @Test func `a vote may leave out the only open step, and quote the beginning of the digest`() async throws {
+        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let run = try self.atGate()
+        let gate = try #require(try await run.machine().openGates.first?.gate)
+        let question = try await desk.answer(.question(run: "run-1", step: nil), from: "ada-user", about: run)
+        #expect(question.digest == gate.digest && question.text.contains(gate.message))
+        #expect(try await !desk.answer(.question(run: "run-1", step: nil), from: "mallory", about: run).isDone)
+        for wrong in ["", String(gate.shortDigest.dropLast()), "0123456789ab"] {
+            #expect(try await !desk.answer(self.vote(nil, digest: wrong), from: "ada-user", about: run).isDone)
+        }
+        let first = try await desk.answer(self.vote(nil, digest: gate.shortDigest), from: "ada-user", about: run)
+        #expect(first == .done("ada approved 'allow': 1 of 2"))
+        let second = try await desk.answer(self.vote(nil), from: "lin-user", about: run)
+        #expect(second == .done("lin approved 'allow': 2 of 2"))
     }
 
     @Test func `one denial closes the gate`() async throws {

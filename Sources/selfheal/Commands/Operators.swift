@@ -30,13 +30,23 @@ enum OperatorWord {
         _ ask: (OperatorLine) async throws(EngineError) -> OperatorAnswer
     ) async throws {
         let configuration = try isBrake ? option.loadForStore() : option.load()
+        Terminal.output(try await self.answer(configuration, ask).text.printableLines)
+    }
+
+    /// The engine's answer.
+    ///
+    /// A refusal is printed and ends the command.
+    static func answer(
+        _ configuration: SelfhealConfiguration,
+        _ ask: (OperatorLine) async throws(EngineError) -> OperatorAnswer
+    ) async throws -> OperatorAnswer {
         do throws(EngineError) {
             let answer = try await ask(OperatorLine(configuration: configuration) { Terminal.say($0) })
             guard answer.isDone else {
                 Terminal.say(answer.text)
                 throw EngineError("")
             }
-            Terminal.output(answer.text.printableLines)
+            return answer
         } catch {
             guard !error.message.isEmpty else {
                 throw ExitCode.answerIsNo
@@ -44,68 +54,6 @@ enum OperatorWord {
             Terminal.say(error.message)
             throw error.isAnswer ? ExitCode.answerIsNo : ExitCode.weFailed
         }
-    }
-}
-
-/// What a person says at a gate, and of which one.
-struct VoteArguments: ParsableArguments {
-    @Argument(help: "The run, or the beginning of its id.")
-    var run: String
-
-    @Argument(help: "The step that asks.")
-    var step: String
-
-    @Option(name: [.customLong("comment"), .customLong("because")], help: "Why.")
-    var comment = ""
-
-    @Option(
-        name: .customLong("as"),
-        help: "Speak for somebody else, where 'security.speak_for_others' allows it, as in the practice cluster."
-    )
-    var other: String?
-
-    @OptionGroup var configuration: ConfigurationOption
-
-    func send(_ decision: OperatorRequest.VoteDecision) async throws {
-        try await OperatorWord.send(
-            .vote(
-                run: self.run,
-                step: self.step,
-                decision: decision,
-                digest: nil,
-                comment: self.comment,
-                speakingFor: self.other
-            ),
-            self.configuration
-        )
-    }
-}
-
-struct Approve: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "approve",
-        abstract: "Approve what a run asks for.",
-        discussion: "Who you are is known by your user on this machine, mapped in the configuration's 'people:'."
-    )
-
-    @OptionGroup var vote: VoteArguments
-
-    func run() async throws {
-        try await self.vote.send(.granted)
-        await StoreStanding(configuration: try self.vote.configuration.load()).mentionFreeze()
-    }
-}
-
-struct Deny: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "deny",
-        abstract: "Refuse what a run asks for; one refusal closes the gate."
-    )
-
-    @OptionGroup var vote: VoteArguments
-
-    func run() async throws {
-        try await self.vote.send(.denied)
     }
 }
 

@@ -82,7 +82,7 @@ struct TerminalApprovals {
         case "y", "yes": decision = .granted
         case "n", "no": decision = .denied
         default:
-            Terminal.say("not answered; 'selfheal approve \(self.run) \(gate.step)' does it later")
+            Terminal.say("not answered; 'selfheal approve \(gate.voteArguments(in: self.run))' does it later")
             return
         }
         let request = OperatorRequest.vote(

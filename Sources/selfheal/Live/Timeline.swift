@@ -96,7 +96,7 @@ struct Timeline {
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             let left = gate.deadline.elapsed(since: at)
-            let how = "'selfheal approve \(self.run) \(gate.step)' answers"
+            let how = "'selfheal approve \(gate.voteArguments(in: self.run))' answers"
             let head = "\(gate.step): waits for \(gate.needed) of \(who), at most \(left.rounded); \(how)"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }

@@ -1,0 +1,29 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunVocabulary
+
+/// Selects the open gate that an operator means: by step, else by digest, else the only one.
+struct GateChoice {
+    let step: String?
+    let digest: String?
+
+    func gate(in machine: RunMachine, of run: RunID) -> Result<Gate, OperatorDesk.Refusal> {
+        let gates = machine.openGates.map(\.gate)
+        let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
+        let problem: String
+        if let step = self.step {
+            if let gate = gates.first(where: { $0.step.text == step }) {
+                return .success(gate)
+            }
+            let hint = gates.isEmpty ? "no gate of it is open" : "open is \(names)"
+            problem = "does not wait for an approval at '\(step)': \(hint)"
+        } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.hasDigest) == true }) {
+            return .success(gate)
+        } else {
+            problem = gates.isEmpty ? "does not wait for an approval" : "has several open gates; name one of \(names)"
+        }
+        return .failure(OperatorDesk.Refusal(text: "run \(run) \(problem)"))
+    }
+}

@@ -1,0 +1,117 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Glibc
+import RunCore
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// The arguments that `approve` and `deny` share.
+struct VoteArguments: ParsableArguments {
+    @Argument(help: "The run, or the beginning of its id.")
+    var run: String
+
+    @Argument(help: "The step that asks. It can be left out if only one gate is open.")
+    var step: String?
+
+    @Option(help: "The digest printed with the question. The vote counts only if the question is still the same.")
+    var digest: String?
+
+    @Option(name: [.customLong("comment"), .customLong("because")], help: "Why.")
+    var comment = ""
+
+    @Option(
+        name: .customLong("as"),
+        help: "Speak for somebody else, where 'security.speak_for_others' allows it, as in the practice cluster."
+    )
+    var other: String?
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    func validate() throws {
+        if let digest = self.digest, digest.count < Gate.shortDigestLength {
+            throw ValidationError(
+                "--digest needs at least \(Gate.shortDigestLength) digits; copy it from the approval request"
+            )
+        }
+    }
+
+    func send(
+        _ decision: OperatorRequest.VoteDecision,
+        digest: String?,
+        _ configuration: SelfhealConfiguration
+    ) async throws {
+        let vote = OperatorRequest.vote(
+            run: self.run,
+            step: self.step,
+            decision: decision,
+            digest: digest,
+            comment: self.comment,
+            speakingFor: self.other
+        )
+        let answer = try await OperatorWord.answer(configuration) { line throws(EngineError) in
+            try await line.send(vote)
+        }
+        Terminal.output(answer.text.printableLines)
+    }
+}
+
+struct Approve: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "approve",
+        abstract: "Approve what a run asks for.",
+        discussion: """
+            At a terminal and without --digest, it shows the question and asks you to confirm. The vote is for that question only.
+            You are identified by your user on this machine, mapped in the configuration's 'people:'.
+            """
+    )
+
+    @OptionGroup var vote: VoteArguments
+
+    @Flag(name: .shortAndLong, help: "Do not ask for confirmation.")
+    var yes = false
+
+    func run() async throws {
+        let configuration = try self.vote.configuration.load()
+        var digest = self.vote.digest
+        if digest == nil, Terminal.isInteractive {
+            digest = try await self.showQuestion(configuration)
+        }
+        try await self.vote.send(.granted, digest: digest, configuration)
+        await StoreStanding(configuration: configuration).mentionFreeze()
+    }
+
+    /// Shows the open question, asks for confirmation, and returns the question's digest.
+    private func showQuestion(_ configuration: SelfhealConfiguration) async throws -> String? {
+        let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
+        let question = try await OperatorWord.answer(configuration) { line throws(EngineError) in
+            try await line.send(request)
+        }
+        Terminal.say(question.text.printableLines)
+        // A shell makes a typed command the leader of the foreground process group. A command in a script is not, and must not block.
+        guard !self.yes, tcgetpgrp(STDIN_FILENO) == getpid() else {
+            return question.digest
+        }
+        Terminal.write("Approve? [yes/no] ", to: STDERR_FILENO)
+        guard ["y", "yes"].contains(readLine()?.lowercased().filter { !$0.isWhitespace }) else {
+            Terminal.say("No vote was cast. To refuse the request, use 'selfheal deny'.")
+            throw ExitCode.answerIsNo
+        }
+        return question.digest
+    }
+}
+
+struct Deny: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "deny",
+        abstract: "Refuse what a run asks for; one refusal closes the gate."
+    )
+
+    @OptionGroup var vote: VoteArguments
+
+    func run() async throws {
+        try await self.vote.send(.denied, digest: self.vote.digest, try self.vote.configuration.load())
+    }
+}
