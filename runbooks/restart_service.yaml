@@ -136,7 +136,7 @@ steps:
           [ ! -f "$log" ] || tail -n 2000 "$log" >"$folder/${log##*/}"
         done
         echo "$folder"
-      env: { RUN: "${{ run.id }}", DATA: "${{ target.data_dir }}" }
+      env: { RUN: "${{ run.id }}", DATA: "${{ target.data_dir != '' ? target.data_dir : '/nonexistent' }}" }
       effect: changes
     timeout: 1m
     if_failed: what_next

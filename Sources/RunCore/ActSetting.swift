@@ -80,7 +80,7 @@ extension ActRendering {
     }
 
     /// A node's default is for commands and scripts: how a service is commanded is the configuration's whole business.
-    private static func become(_ action: RunAction, on target: NodeName?, _ context: RunContext) -> Become? {
+    static func become(_ action: RunAction, on target: NodeName?, _ context: RunContext) -> Become? {
         switch (action.become, action.command) {
         case (.user(let become), _): become
         case (.some(.none), _), (nil, .service): nil

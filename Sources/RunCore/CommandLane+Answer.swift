@@ -38,13 +38,18 @@ extension CommandLane {
         } else if isAnswered, let parsed = try? JSON(parsing: Array(body.utf8)) {
             json = CELValue(parsed)
         }
+        var text = CELValue.string(body)
+        if self.report?.value.isAssumed ?? false {
+            text = .unknown(CELUnknown(CommandReport.assumedReason))
+            (status, json) = (text, text)
+        }
         return .record(
             CELRecord(
                 ResultTypes.request.name,
                 fields: [
                     .init("outcome", .string(self.outcome?.rawValue ?? "")),
                     .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),
-                    .init("body", .string(body)), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
+                    .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
                     .init("problem", .string(self.reason ?? "")),
                 ]
             )

@@ -280,8 +280,15 @@ struct CommandResult {
     let attempts: Int
     let problem: String?
 
+    private var isAssumed: Bool {
+        self.report?.value.isAssumed ?? false
+    }
+
     subscript(field: Field) -> Fact? {
         switch field {
+        case .standardOutput where self.isAssumed, .standardError where self.isAssumed,
+            .exitStatus where self.isAssumed:
+            .unknown(CommandReport.assumedReason)
         // A target that was never touched has the empty outcome.
         case .outcome: .string(self.outcome?.rawValue ?? "")
         case .succeeded: .bool(self.outcome == .succeeded)

@@ -19,6 +19,9 @@ extension PlanPreview {
         package var commands: [CommandPreview]
         /// For computed targets: what each that may be among them would be sent, as far as it can be told.
         package var possible: [PossibleCommand]
+        /// The command of its `ssh` probe, or of the `ssh` probe of its `verify`.
+        package var probeCommand: [String]?
+        package var needs: [UnmetNeed]
         /// From entering to leaving it, if all goes well.
         package var best: Milliseconds
         /// The longest; ``PlanPreview/endless`` when nobody can tell.
@@ -57,10 +60,12 @@ extension PlanPreview {
     package struct PossibleCommand: Hashable, Sendable {
         package var targets: [NodeName]
         package var command: Act.Command
+        package var setting: Act.Setting
     }
 
     package struct CommandPreview: Hashable, Sendable {
         package var target: NodeName?
         package var command: Act.Command
+        package var setting: Act.Setting
     }
 }

@@ -43,6 +43,11 @@ package struct PlanPreview: Sendable {
         self.context.unknownNodes(selectedBy: selection.name)
     }
 
+    /// The settings that the runbook's triggers need and the inventory lacks.
+    package var triggerNeeds: [UnmetNeed] {
+        InventoryNeeds(context: self.context, bounds: self.bounds).unmetByTriggers
+    }
+
     /// Steps that are `unsettled` wait in doubt for a person who never comes.
     package init(of binding: RunBinding, unsettled: Set<StepName> = []) {
         self.unsettled = unsettled
@@ -143,8 +148,10 @@ package struct PlanPreview: Sendable {
                     isUndo: self.plan[region].role == .undo,
                     targets: targets,
                     elements: elements?.most,
-                    commands: self.commands(of: state, targets),
-                    possible: self.possible(of: state, targets),
+                    commands: self.renderer.commands(of: state.action, targets),
+                    possible: self.renderer.possibleCommands(of: state.action, targets),
+                    probeCommand: self.renderer.probeCommand(of: state.action),
+                    needs: InventoryNeeds(context: self.context, bounds: self.bounds).unmet(by: state, targets),
                     best: .zero,
                     worst: .zero
                 )
@@ -406,40 +413,8 @@ package struct PlanPreview: Sendable {
         }
     }
 
-    private func possible(of state: PlanState, _ targets: TargetPreview?) -> [PossibleCommand] {
-        guard case .run(let action) = state.action, case .computed(_, _, let candidates) = targets else {
-            return []
-        }
-        var found: [PossibleCommand] = []
-        for node in candidates {
-            guard case .command(let command, _) = ActRendering.render(action, on: node, self.context) else {
-                continue
-            }
-            if let index = found.firstIndex(where: { $0.command == command }) {
-                found[index].targets.append(node)
-            } else {
-                found.append(PossibleCommand(targets: [node], command: command))
-            }
-        }
-        return found
-    }
-
-    private func commands(of state: PlanState, _ targets: TargetPreview?) -> [CommandPreview] {
-        guard state.action.acting != nil else {
-            return []
-        }
-        let nodes: [NodeName?] =
-            switch targets {
-            case .nodes(let nodes): nodes
-            case .computed: []
-            case nil: [nil]
-            }
-        return nodes.compactMap { node in
-            guard case .command(let command, _) = ActRendering.render(state.action, on: node, self.context) else {
-                return nil
-            }
-            return CommandPreview(target: node, command: command)
-        }
+    private var renderer: PreviewRendering {
+        PreviewRendering(context: self.context, knownNames: self.selections.union(Self.fixedNames))
     }
 
     // MARK: Time

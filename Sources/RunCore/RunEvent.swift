@@ -86,6 +86,10 @@ package struct CommandReport: Hashable, Sendable {
     package var standardOutput: String
     package var standardError: String
     package var isOutputCut: Bool
+    /// Set by a dry run, which sends nothing: expressions then see the output and the status as unknown.
+    ///
+    /// It is never journaled.
+    package var isAssumed = false
 
     package init(
         _ ending: Ending,

@@ -178,6 +178,18 @@ struct NodeSources {
     }
 }
 
+extension PlanState {
+    /// The conditions and lists that decide what the step does.
+    var decidingExpressions: [Expression] {
+        [self.when, self.require].compactMap { $0 } + self.preparedExpressions + self.action.workExpressions
+    }
+
+    /// The expressions that become part of its commands and probes.
+    var commandExpressions: [CELExpression] {
+        (self.action.entryTemplates + self.action.workTemplates).flatMap(\.cel.interpolations).map(\.expression)
+    }
+}
+
 extension PlanAction {
     /// Every expression that is looked at again and again.
     fileprivate var workExpressions: [Expression] {

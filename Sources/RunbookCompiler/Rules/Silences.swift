@@ -27,7 +27,7 @@ package enum Silences {
         let (left, used) = self.apply(found.silences, to: diagnostics)
         // With an error in the file the warnings were not all looked for, so none is known to be missing; nor is one that takes another file.
         let unused = found.silences.filter { silence in
-            !diagnostics.hasErrors && !used.contains(silence.span) && silence.code != self.misfit
+            !diagnostics.hasErrors && !used.contains(silence.span) && !self.misfits.contains(silence.code)
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
@@ -41,8 +41,8 @@ package enum Silences {
         self.apply(self.find(in: file, root).silences, to: diagnostics).left
     }
 
-    /// That the runbook asks for what a configuration does not have.
-    private static let misfit = Diagnostic.Code(530)
+    /// The warnings that appear only when the runbook is compared with a configuration.
+    private static let misfits = [Diagnostic.Code(530), Diagnostic.Code(592)]
 
     private static func apply(
         _ silences: [Silence],

@@ -29,16 +29,14 @@ struct DoctorCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(parsing: .unconditional, help: "How many seconds the hosts may take, all together.")
-    var timeout = 60
+    @Option(parsing: .unconditional, help: "The time limit for all hosts together: a duration such as 2m, or seconds.")
+    var timeout = TimeoutArgument(argument: "1m")
 
     @Option(help: "How it is printed.")
     var format = OutputFormat.text
 
     func validate() throws {
-        if !(1...3_600).contains(self.timeout) {
-            throw ValidationError("--timeout is from 1 to 3600 seconds")
-        }
+        try self.timeout.validate(atMost: .minutes(60))
     }
 
     func run() async throws {
@@ -68,19 +66,21 @@ struct DoctorCommand: AsyncParsableCommand {
         let hosts = try await self.hosts(configuration)
         let complete = configuration.channels.map { ChannelFacts(name: $0.name, kind: $0.kind.word) }
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
-        return Examination(
+        var examination = Examination(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
             store: StoreFinding(StoreFacts(outlook, folder: configuration.storeFolder, freeze: freeze)),
             channels: complete + others,
             clusterID: await clusterID
         )
+        examination.runbooks = ServiceFiles.findings(ofWatching: configuration, incomplete)
+        return examination
     }
 
     private func clusterID(in inventory: Inventory) async -> Finding? {
         do {
             let prober = try SocketProber()
-            let timeout = min(Inventory.lookTimeout, .seconds(Int64(self.timeout)))
+            let timeout = min(Inventory.lookTimeout, self.timeout.length)
             let finding = await ClusterIDCheck.finding(in: inventory, using: prober, timeout: timeout)
             await prober.shutdown()
             return finding
@@ -98,7 +98,7 @@ struct DoctorCommand: AsyncParsableCommand {
             Terminal.say("\(error)")
             throw ExitCode.weFailed
         }
-        let visits = HostVisits(client: client, limit: .seconds(Int64(self.timeout)))
+        let visits = HostVisits(client: client, limit: self.timeout.length)
         let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeFolder)
         let facts = await visits.visit(configuration.inventory.nodes, family: family)
         await client.shutDown()

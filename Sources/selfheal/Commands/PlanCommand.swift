@@ -15,10 +15,12 @@ struct PlanCommand: AsyncParsableCommand {
         abstract:
             "Show what a runbook would do on this cluster: every command for every host, approvals, best and worst time.",
         discussion:
-            "Nothing is looked at and nothing is done. What only a probe can tell is shown as its expression and a bound."
+            "No host is contacted. Commands are shown whole; a value that is known only at run time appears as its expression."
     )
 
-    /// How much of an expression or a script fits on a line, with what stands before it.
+    /// The length at which a condition is shortened.
+    ///
+    /// Commands are never shortened.
     fileprivate static let room = max(60, Terminal.width(of: STDOUT_FILENO) - 30)
 
     @Argument(help: "The runbook's file.")
@@ -66,7 +68,9 @@ struct PlanCommand: AsyncParsableCommand {
             let indent = String(repeating: "    ", count: step.depth)
             Terminal.output("\(indent)\(step.heading)")
             for line in step.details + step.routes(in: plan) {
-                Terminal.output("\(indent)    \(line)")
+                // The further lines of a multi-line argument must not look like steps.
+                let parts = line.printableLines.split(separator: "\n", omittingEmptySubsequences: false)
+                Terminal.output("\(indent)    \(parts.joined(separator: "\n\(indent)            | "))")
             }
         }
         Terminal.output("")
@@ -185,12 +189,7 @@ extension PlanPreview.Step {
             lines.append("on      \(expression.shortened(to: PlanCommand.room)), at most \(most.counted("node"))")
             for command in self.possible {
                 let who = command.targets.map(\.text).joined(separator: ", ")
-                lines.append(
-                    "send    \(who), if it is among them: \(command.command.text.shortened(to: PlanCommand.room))"
-                )
-            }
-            if case .run(let action) = self.state.action, self.possible.isEmpty {
-                lines.append("send    \(action.command.text)")
+                lines.append("send    \(who), if it is among them: \(command.command.line(with: command.setting))")
             }
         case nil:
             if case .forEach(let loop) = self.state.action {
@@ -199,7 +198,16 @@ extension PlanPreview.Step {
             }
         }
         for command in self.commands {
-            lines.append("send    \(command.target?.text ?? "this machine"): \(command.command.text)")
+            lines.append(
+                "send    \(command.target?.text ?? "this machine"): \(command.command.line(with: command.setting))"
+            )
+        }
+        if case .run(let action) = self.state.action, case .script(let script, _) = action.command {
+            let body = script.dropLast(script.hasSuffix("\n") ? 1 : 0)
+            lines += body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
+        }
+        if let words = self.probeCommand {
+            lines.append("\(self.state.action.acting == nil ? "probe " : "verify")  ssh: \(ShellWords.join(words))")
         }
         if case .run(let action) = self.state.action, (self.targets?.most ?? 0) > 1 {
             let alone = self.state.require == nil || action.batch.size == .number(1)
@@ -267,25 +275,28 @@ extension RegionRole {
     }
 }
 
-extension CommandSpecification {
-    /// What is sent, before it is known to whom.
-    var text: String {
-        switch self {
-        case .service(let name, let verb): "\(verb.rawValue) \(name), by the command of each host"
-        case .command(let words): words.map(\.text).joined(separator: " ")
-        case .script(let text, _): "script: \(text.shortened(to: PlanCommand.room))"
-        }
+extension Act.Command {
+    fileprivate func line(with setting: Act.Setting) -> String {
+        self.headline + (setting.details.isEmpty ? "" : "  (\(setting.details.joined(separator: ", ")))")
+    }
+
+    fileprivate func json(with setting: Act.Setting) -> [JSONMember] {
+        let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
+        return [
+            JSONMember("command", .string(self.text)), setting.become.map { JSONMember("become", .string($0.user)) },
+            setting.directory.map { JSONMember("cwd", .string($0)) },
+            environment.isEmpty ? nil : JSONMember("env", .object(environment)),
+            setting.input.map { JSONMember("stdin", .string($0.value)) },
+        ].compactMap { $0 }
     }
 }
 
 extension PlanPreview {
     func json(_ plan: Plan, _ limits: JSON) -> JSON {
         let steps = self.steps.map { step -> JSON in
-            let commands = step.commands.map { command in
-                JSON.object([
-                    JSONMember("target", command.target.map { .string($0.text) } ?? .null),
-                    JSONMember("command", .string(command.command.text)),
-                ])
+            let commands = step.commands.map { command -> JSON in
+                let target = JSONMember("target", command.target.map { .string($0.text) } ?? .null)
+                return JSON.object([target] + command.command.json(with: command.setting))
             }
             var members = [
                 JSONMember("step", .string(step.state.step.text)), JSONMember("verb", .string(step.state.action.verb)),
@@ -301,12 +312,20 @@ extension PlanPreview {
             if let action = step.state.action.acting {
                 members.append(JSONMember("effect", .string(action.effect.rawValue)))
             }
+            if let words = step.probeCommand {
+                members.append(JSONMember("probe_command", .string(ShellWords.join(words))))
+            }
             switch step.targets {
             case .nodes(let nodes): members.append(JSONMember("targets", .array(nodes.map { .string($0.text) })))
             case .computed(let expression, let most, let candidates):
                 members.append(JSONMember("targets_among", .array(candidates.map { .string($0.text) })))
                 members.append(JSONMember("targets_expression", .string(expression)))
                 members.append(JSONMember("targets_at_most", .int(Int64(most))))
+                let possible = step.possible.map { command -> JSON in
+                    let targets = JSONMember("targets_among", .array(command.targets.map { .string($0.text) }))
+                    return .object([targets] + command.command.json(with: command.setting))
+                }
+                members.append(JSONMember("possible_commands", .array(possible)))
             case nil: break
             }
             return .object(members)

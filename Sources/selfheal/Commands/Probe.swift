@@ -105,8 +105,8 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(help: "ssh: a command that only reads; a shell on the host reads it.")
     var command: String?
 
-    @Option(parsing: .unconditional, help: "How many seconds each node may take.")
-    var timeout = 10
+    @Option(parsing: .unconditional, help: "The time limit for each node: a duration such as 30s, or seconds.")
+    var timeout = TimeoutArgument(argument: "10s")
 
     @Option(help: "How it is printed.")
     var format = OutputFormat.text
@@ -115,9 +115,7 @@ struct ProbeCommand: AsyncParsableCommand {
         if self.targets.isEmpty, ![.prometheus, .kubernetes, .dns].contains(self.kind) {
             throw ValidationError("name a node of the configuration, or role:NAME")
         }
-        if !(1...600).contains(self.timeout) {
-            throw ValidationError("--timeout is from 1 to 600 seconds")
-        }
+        try self.timeout.validate(atMost: .minutes(10))
         if self.kind != .monitors {
             _ = try self.question()
         }
@@ -139,7 +137,7 @@ struct ProbeCommand: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         let transfer = CurlTransfer()
-        let timeout = Milliseconds.seconds(Int64(self.timeout))
+        let timeout = self.timeout.length
         let runner = LiveProbeRunner(
             prober: prober,
             client: client,
@@ -172,6 +170,10 @@ struct ProbeCommand: AsyncParsableCommand {
     ) async -> [ProbeReport] {
         var reports: [ProbeReport] = []
         for node in nodes {
+            if inventory[node]?.allMonitors.isEmpty == true {
+                let problem = "\(node) has no monitor; give it a 'port', or add one under 'monitoring: { monitors: … }'"
+                reports.append(ProbeReport(target: node, facts: ["problem": .string(problem)]))
+            }
             for monitor in inventory[node]?.allMonitors ?? [] {
                 var report = await runner.look(at: node, by: monitor.name, in: inventory)
                 report.facts["monitor"] = .string(monitor.title)

@@ -14,13 +14,14 @@ import SelfhealConfiguration
 import SelfhealEngine
 import WorldAdapters
 
-/// Walks a run with real eyes and no hands.
+/// Runs a runbook's probes and decisions against the real cluster, and prints the commands instead of sending them.
 ///
-/// It probes, decides and prints what would be sent; it holds nothing that could send it. After the first act, whatever looks at the world would
-/// see a world in which the act did not happen, so there it stops and says so.
+/// It assumes that approvers agree and that commands succeed, and says so. It stops where the run would read the result of a command,
+/// or probe a cluster that a command would have changed.
 struct DryRun {
     /// A runbook that loops over probes alone would otherwise never end.
     private static let eventLimit = 10_000
+    private static let stopAdvice = "a dry run executes no commands; 'selfheal plan' shows every branch"
 
     let binding: RunBinding
     let configuration: SelfhealConfiguration
@@ -37,6 +38,7 @@ struct DryRun {
         var inbox: [RunEvent] = [.started(at: clock.now)]
         let probes = AdmissionProbes(eyes, in: self.binding.inventory, timeout: self.configuration.watch.timeout)
         var walk = Walk(
+            assumed: AssumedResults(in: self.binding.plan),
             timeline: Timeline(of: self.binding.run),
             guardRails: await DryRunGuardRails(self.binding, self.configuration, probes: probes, now: clock.now)
         )
@@ -66,9 +68,13 @@ struct DryRun {
         await client.shutDown()
         await transfer.shutdown()
         await prober.shutdown()
-        let end = walk.end ?? "nothing more would happen"
+        let end = walk.end ?? (inbox.isEmpty ? "nothing more would happen" : "stopped after \(Self.eventLimit) events")
         let gates = walk.gates.map { "'\($0)'" }.joined(separator: ", ")
         Terminal.output("dry run: \(end)\(gates.isEmpty ? "" : "; all that only if people approve \(gates)")")
+        if !walk.assumed.steps.isEmpty {
+            let steps = walk.assumed.steps.map { "'\($0)'" }.joined(separator: ", ")
+            Terminal.output("not executed, and assumed to succeed: \(steps)")
+        }
     }
 
     /// As many votes as the gate needs, of people who could give them.
@@ -86,7 +92,9 @@ struct DryRun {
     private struct Walk {
         /// The steps whose acts would have been sent.
         var acted: Set<StepKey> = []
-        var didAct: Bool { !self.acted.isEmpty }
+        /// Whether one of them would have changed the cluster.
+        var didAct = false
+        var assumed: AssumedResults
         /// Where people would have to agree first.
         var gates: [String] = []
         var end: String?
@@ -121,7 +129,8 @@ struct DryRun {
             return [.observed(request, reports: reports, at: clock.now)]
         case .act(let act):
             let place = act.target?.text ?? "this machine"
-            let command = "\(act.command.text)  (\(act.effectClass.rawValue), step \(act.step))"
+            let whole = ([act.command.text] + act.setting.details).joined(separator: ", ").printableLines
+            let command = "\(whole)  (\(act.effectClass.rawValue), step \(act.step))"
             let verdict = await walk.guardRails.judge(act)
             if case .refused(let reason) = verdict {
                 walk.wasRefused = true
@@ -130,13 +139,18 @@ struct DryRun {
                 return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
             }
             walk.acted.insert(act.step)
+            walk.didAct = walk.didAct || act.effectClass.changesTheWorld
             Terminal.output("would do on \(place): \(command)")
+            if walk.assumed.isBranching(on: act) {
+                walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
+                return nil
+            }
             if case .undetermined = verdict {
                 Terminal.output("determined later: whether the guard rails allow this after the earlier commands")
             }
             return [
                 .began(act.effect, at: clock.now),
-                .ended(act.effect, CommandReport(.exited(status: act.doneStatus)), at: clock.now),
+                .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
             ]
         case .tell(let notice):
             Terminal.output("would tell \(notice.channels.joined(separator: ", ")): \(notice.message)")
@@ -153,34 +167,16 @@ struct DryRun {
             return nil
         // It did not succeed: nothing was sent, which has been said.
         case .note(.left(let step, .succeeded, _)) where walk.acted.contains(step): return nil
-        case .note:
+        case .note(let note):
+            if case .entered(let step, _, _) = note, let source = walk.assumed.result(neededBy: step) {
+                walk.end = "stopped at '\(step)': it needs the result of '\(source)', and \(Self.stopAdvice)"
+                return nil
+            }
             for line in walk.timeline.lines(for: effect, at: clock.now) {
                 Terminal.say(line.text)
             }
             return nil
         case .inquire, .stop, .closeGate: return nil
         }
-    }
-}
-
-extension Act.Command {
-    /// The command as a shell would show it.
-    var text: String {
-        switch self {
-        case .arguments(let words): ShellWords.join(words)
-        case .script(let text, let environment):
-            environment.map { "\($0.name)=\(ShellWords.quote($0.value)) " }.joined() + "sh -c "
-                + ShellWords.quote(text.shortened(to: 200))
-        case .request(let request): request.text
-        }
-    }
-}
-
-extension Act.Request {
-    /// The request as it may be shown, without its headers' values.
-    var text: String {
-        let headers = self.headers.isEmpty ? "" : "  headers \(self.headers.map(\.name).joined(separator: ", "))"
-        let body = self.body.map { "  body \($0.value.shortened(to: 120))" } ?? ""
-        return "\(self.method) \(self.url)\(headers)\(body)"
     }
 }

@@ -17,6 +17,8 @@ struct FittingPlan {
     let binding: RunBinding
     let preview: PlanPreview
 
+    private static let noRun = RunID("none")
+
     /// Binds the runbook, and ends with status 2 and all that does not fit before anything is started.
     ///
     /// A plan that is only shown needs no secrets: they are covered in it.
@@ -91,7 +93,7 @@ struct FittingPlan {
     ) -> [Diagnostic] {
         let defaults = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
         let binding = RunBinding(
-            run: "none",
+            run: Self.noRun,
             plan: plan,
             parameters: Dictionary(defaults) { first, _ in first },
             inventory: configuration.inventory,
@@ -120,8 +122,13 @@ struct FittingPlan {
             let isMeant = misfit.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false
             return !(misfit.isWarning && isMeant && misfit.selection.map(runbook.counts) ?? false)
         }
-        let diagnostics = misfits.map { Diagnostic($0, in: runbook) }
-        return Silences.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder()
+        // A trigger plays no part in a run that was started manually.
+        let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
+        let diagnostics = misfits.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
+        var reported: Set<String> = []
+        return Silences.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder().filter {
+            $0.code != .unmetNeed || reported.insert($0.message).inserted
+        }
     }
 
     private static func expectNone(_ diagnostics: [Diagnostic], in runbook: RunbookFile) throws {
@@ -136,7 +143,21 @@ struct FittingPlan {
     }
 }
 
+extension Diagnostic.Code {
+    static let unmetNeed = Diagnostic.Code(592)
+}
+
 extension Diagnostic {
+    fileprivate init(_ need: UnmetNeed, in runbook: RunbookFile) {
+        self.init(
+            code: .unmetNeed,
+            severity: .warning,
+            message: need.message,
+            span: runbook.file.firstWord(at: need.place),
+            help: need.help
+        )
+    }
+
     fileprivate init(_ misfit: Misfit, in runbook: RunbookFile) {
         let selection = misfit.selection.flatMap { runbook.selections[$0] }
         let place = runbook.place(of: misfit) ?? misfit.place.map { runbook.file.firstWord(at: $0) }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ClusterWatch
+import Doctor
 import RunPlan
 import RunbookSource
 import SelfhealConfiguration
@@ -52,6 +53,16 @@ extension ServiceFiles {
         return loaded
     }
 
+    /// The reasons why a watched runbook cannot work with this configuration, for `doctor`.
+    static func findings(
+        ofWatching configuration: SelfhealConfiguration,
+        _ incomplete: [IncompleteChannel]
+    ) -> [Finding] {
+        configuration.watchedRunbooks.flatMap { self.diagnostics(ofWatching: $0, configuration, incomplete) }
+            .filter { $0.severity == .error || $0.code == .unmetNeed }
+            .map { Finding("runbook", .wrong, $0.message, cure: $0.help) }
+    }
+
     private static func diagnostics(
         ofWatching path: Spanned<String>,
         _ configuration: SelfhealConfiguration,
@@ -75,7 +86,13 @@ extension ServiceFiles {
             configuration,
             incomplete: incomplete
         )
-        return settled.diagnostics + self.firstError(of: misfits, in: path)
+        let needs = misfits.filter { $0.code == .unmetNeed }.map { need in
+            var need = need
+            need.message = "'\(path.value)', line \(need.span.start.line): \(need.message)"
+            need.span = path.span
+            return need
+        }
+        return settled.diagnostics + self.firstError(of: misfits, in: path) + needs
     }
 
     private static func firstError(of diagnostics: [Diagnostic], in path: Spanned<String>) -> [Diagnostic] {

@@ -1,0 +1,129 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// Renders commands before a run exists.
+///
+/// A value that is known only at run time appears as its `${{ expression }}`.
+struct PreviewRendering {
+    let context: RunContext
+    /// The names whose values are the same whatever happens in the run.
+    let knownNames: Set<String>
+
+    /// The command for each target, if the targets are known.
+    func commands(of action: PlanAction, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.CommandPreview] {
+        switch targets {
+        case .nodes(let nodes): nodes.compactMap { self.command(of: action, on: $0) }
+        case .computed: []
+        case nil: self.command(of: action, on: nil).map { [$0] } ?? []
+        }
+    }
+
+    /// The commands for targets that are computed at run time, grouped by the nodes that would get the same one.
+    func possibleCommands(of action: PlanAction, _ targets: PlanPreview.TargetPreview?) -> [PlanPreview.PossibleCommand]
+    {
+        guard case .computed(_, _, let candidates) = targets else {
+            return []
+        }
+        var found: [PlanPreview.PossibleCommand] = []
+        for node in candidates {
+            guard let preview = self.command(of: action, on: node) else {
+                continue
+            }
+            if let index = found.firstIndex(where: { $0.command == preview.command && $0.setting == preview.setting }) {
+                found[index].targets.append(node)
+            } else {
+                found.append(.init(targets: [node], command: preview.command, setting: preview.setting))
+            }
+        }
+        return found
+    }
+
+    func probeCommand(of action: PlanAction) -> [String]? {
+        guard case .ssh(let words)? = action.probe else {
+            return nil
+        }
+        return words.map { self.text(of: $0, on: nil) }
+    }
+
+    private func command(of action: PlanAction, on target: NodeName?) -> PlanPreview.CommandPreview? {
+        func variable(_ named: NamedTemplate) -> Act.Variable {
+            Act.Variable(name: named.name, value: self.text(of: named.value, on: target))
+        }
+        if case .request(let request) = action {
+            let shown = Act.Request(
+                method: request.method,
+                url: self.text(of: request.url, on: nil),
+                headers: request.headers.map(variable),
+                body: request.body.map { variable(NamedTemplate(name: "body", value: $0)) },
+                expected: request.expected
+            )
+            return PlanPreview.CommandPreview(target: nil, command: .request(shown), setting: Act.Setting())
+        }
+        guard case .run(let run) = action else {
+            return nil
+        }
+        let command: Act.Command
+        switch run.command {
+        case .service:
+            guard case .command(let rendered, _) = ActRendering.render(run, on: target, self.context) else {
+                return nil
+            }
+            command = rendered
+        case .command(let words): command = .arguments(words.map { self.text(of: $0, on: target) })
+        case .script(let text, let environment): command = .script(text: text, environment: environment.map(variable))
+        }
+        let setting = Act.Setting(
+            become: ActRendering.become(run, on: target, self.context),
+            environment: (run.environment ?? []).map(variable),
+            directory: run.directory.map { self.text(of: $0, on: target) },
+            input: run.input.map { variable(NamedTemplate(name: "stdin", value: $0)) }
+        )
+        return PlanPreview.CommandPreview(target: target, command: command, setting: setting)
+    }
+
+    private func text(of template: Template, on target: NodeName?) -> String {
+        let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: self.context)] } ?? [:]
+        return template.cel.parts.map { part in
+            switch part {
+            case .literal(let literal): literal
+            case .expression(let interpolation): self.text(of: interpolation.expression, with: extra)
+            }
+        }.joined()
+    }
+
+    private func text(of expression: CELExpression, with extra: NamedValues) -> String {
+        guard self.context.secret(expression) == nil else {
+            return "<secret>"
+        }
+        if expression.freeNames.allSatisfy({ self.knownNames.contains($0) || extra[$0] != nil }) {
+            let value = self.context.evaluate(expression, with: extra)
+            if value.isFullyKnown {
+                return value.text
+            }
+        }
+        return "${{ \(expression.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")) }}"
+    }
+}
+
+extension CELValue {
+    fileprivate var isFullyKnown: Bool {
+        if case .list(let elements) = self { elements.allSatisfy(\.isFullyKnown) } else { self.uncertainty == nil }
+    }
+}
+
+extension PlanAction {
+    /// The probe of a `probe` or `wait` step, or of the `verify` of a command.
+    var probe: ProbeSpecification? {
+        switch self {
+        case .probe(let action): action.probe
+        case .wait(let action): action.probe
+        case .run(let action): action.verify?.probe
+        case .request(let action): action.verify?.probe
+        case .approve, .notify, .choose, .forEach, .parallel, .call, .set, .pause, .finish: nil
+        }
+    }
+}

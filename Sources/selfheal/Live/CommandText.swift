@@ -1,0 +1,58 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+extension Act.Command {
+    /// The whole command, as it would be typed in a shell.
+    var text: String {
+        guard case .script(let script, _) = self else {
+            return self.headline
+        }
+        return self.environmentText + (script.hasPrefix("#!") ? "script " : "sh -c ") + ShellWords.quote(script)
+    }
+
+    /// The command without the body of its script.
+    var headline: String {
+        switch self {
+        case .arguments(let words): ShellWords.join(words)
+        case .script: self.environmentText + "script"
+        case .request(let request): request.text
+        }
+    }
+
+    private var environmentText: String {
+        guard case .script(_, let environment) = self else {
+            return ""
+        }
+        return environment.map { $0.assignment + " " }.joined()
+    }
+}
+
+extension Act.Setting {
+    /// The user, directory, environment and input of a command, where they are not the defaults.
+    var details: [String] {
+        [
+            self.become.map { "as user \($0.user)" }, self.directory.map { "in \(ShellWords.quote($0))" },
+            self.environment.isEmpty ? nil : "with \(self.environment.map(\.assignment).joined(separator: " "))",
+            self.input.map { "stdin \(ShellWords.quote($0.value))" },
+        ].compactMap { $0 }
+    }
+}
+
+extension Act.Variable {
+    fileprivate var assignment: String {
+        "\(self.name)=\(ShellWords.quote(self.value))"
+    }
+}
+
+extension Act.Request {
+    /// The request without the values of its headers, which often hold credentials.
+    fileprivate var text: String {
+        let headers = self.headers.isEmpty ? "" : "  headers \(self.headers.map(\.name).joined(separator: ", "))"
+        let body = self.body.map { "  body \($0.value)" } ?? ""
+        return "\(self.method) \(self.url)\(headers)\(body)"
+    }
+}
