@@ -14,7 +14,7 @@ import Testing
         }.map { String($0.dropLast(".yaml".count)) } ?? []
 
     private static let parts = [
-        "What it does", "Where it stops", "What it asks of people", "Parameters", "What it needs", "Drawn from",
+        "What it does", "Where it stops", "Approvals", "Parameters", "What it needs", "Background",
     ]
 
     @Test(arguments: names)
