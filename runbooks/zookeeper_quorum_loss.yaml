@@ -41,7 +41,7 @@ triggers:
     limit: 2 per 24h
 autonomy: approve
 mass_failure: true
-deadline: 89m
+deadline: 87m
 locks: [cluster]
 
 properties:

@@ -16,6 +16,8 @@ package struct Alert: Hashable, Sendable {
     package let began: String
     /// When it was over, as its sender says.
     var ended = ""
+    /// The time from its arrival to its `endsAt`, if the sender of a firing alert sets one.
+    package var validFor: Milliseconds?
     /// What it is about: the same name and labels give the same text, whoever sends them.
     package let subject: String
 
@@ -46,15 +48,16 @@ package struct Alert: Hashable, Sendable {
     /// What a run is about that a trigger starts for it: the values that the runbook gets.
     ///
     /// Nothing when it gets none, since that is all of the runbook. Labels that the runbook does not read make no difference to what it does, and so none to how often it may.
-    package func concern(for trigger: PlanAlert, of plan: Plan) -> String? {
+    package func concern(for trigger: PlanAlert, of plan: Plan, nodes: NodeParameters) -> String? {
         guard self.kind != .cron, !trigger.parameters.isEmpty else {
             return nil
         }
         let values = trigger.parameters.map { pair in
             let parameter = plan.parameters.first { $0.name == pair.name }
-            guard let text = self.label(pair.value) else {
+            guard let label = self.label(pair.value) else {
                 return (pair.name, parameter?.defaultValue?.text)
             }
+            let text = nodes.value(of: pair.name, for: label)
             return (pair.name, parameter.flatMap { ParameterText.fact(text, of: $0.kind) }?.text ?? text)
         }
         return Self.concern(values)
@@ -108,8 +111,11 @@ package struct AcceptedAlert: Hashable, Sendable {
     package var runbook: String
     package var alert: Alert
     package var at: Instant
+    /// The last time that the sender repeated it.
+    package var lastSeen: Instant
 
     package init(number: Int64, runbook: String, alert: Alert, at: Instant) {
+        self.lastSeen = at
         self.number = number
         self.runbook = runbook
         self.alert = alert

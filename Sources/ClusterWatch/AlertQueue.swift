@@ -9,30 +9,79 @@ import RunVocabulary
 /// How many there can be is limited where they are accepted.
 struct AlertQueue: Hashable, Sendable {
     struct Waiting: Hashable, Sendable {
-        let accepted: AcceptedAlert
+        var accepted: AcceptedAlert
         let trigger: PlanAlert
         let subject: String
         /// What the run for it will be about; nothing when that is all of its runbook.
         let concern: String?
+        /// The texts that its labels give to parameters, with hosts replaced by node names.
+        let values: [String: String]
         /// Until when it may be called off.
         let patientUntil: Instant?
         /// Before then there is no use in looking at it again.
         var restsUntil: Instant?
 
-        init(accepted: AcceptedAlert, trigger: PlanAlert, of plan: Plan) {
+        init(accepted: AcceptedAlert, trigger: PlanAlert, of runbook: WatchedRunbook) {
             self.accepted = accepted
             self.trigger = trigger
             self.subject = accepted.alert.subject
-            self.concern = accepted.alert.concern(for: trigger, of: plan)
+            self.concern = accepted.alert.concern(for: trigger, of: runbook.plan, nodes: runbook.nodeParameters)
+            let values = trigger.parameters.compactMap { pair in
+                accepted.alert.label(pair.value).map {
+                    (pair.name, runbook.nodeParameters.value(of: pair.name, for: $0))
+                }
+            }
+            self.values = Dictionary(values) { $1 }
             self.patientUntil = trigger.unless.map { accepted.at + $0.within }
             self.restsUntil = self.patientUntil
+        }
+
+        /// The moment at which it expires unless it is repeated; `nil` for webhooks and cron times, which never repeat.
+        ///
+        /// The time that a trigger waits for its `unless` does not count.
+        func expiry(after limit: Milliseconds) -> Instant? {
+            let start = max(self.accepted.lastSeen, self.patientUntil ?? self.accepted.lastSeen)
+            return self.trigger.kind == .alert ? start + min(self.accepted.alert.validFor ?? limit, limit) : nil
         }
     }
 
     private var lines: [String: [Waiting]] = [:]
+    /// No alert expires before this moment, so the queue is not searched after every event.
+    private(set) var nextExpiry: Instant?
 
-    mutating func append(_ waiting: Waiting) {
+    mutating func append(_ waiting: Waiting, expiringAfter limit: Milliseconds) {
         self.lines[waiting.accepted.runbook, default: []].append(waiting)
+        self.nextExpiry = [self.nextExpiry, waiting.expiry(after: limit)].compactMap { $0 }.min()
+    }
+
+    /// Records that the sender has repeated these alerts.
+    mutating func refresh(_ alerts: [Alert], at moment: Instant, expiringAfter limit: Milliseconds) {
+        let repeats = Dictionary(grouping: alerts, by: \.subject)
+        self.lines = self.lines.mapValues { line in
+            line.map { waiting in
+                var waiting = waiting
+                if let alert = repeats[waiting.subject]?.last(where: { $0.began == waiting.accepted.alert.began }) {
+                    (waiting.accepted.alert, waiting.accepted.lastSeen) = (alert, moment)
+                }
+                return waiting
+            }
+        }
+        self.updateNextExpiry(after: limit)
+    }
+
+    /// Removes the expired alerts and returns them, one list for each runbook.
+    mutating func removeExpired(at moment: Instant, after limit: Milliseconds) -> [[Waiting]] {
+        guard let next = self.nextExpiry, next <= moment else {
+            return []
+        }
+        defer { self.updateNextExpiry(after: limit) }
+        return self.lines.keys.sorted().map { runbook in
+            self.remove(for: runbook) { $0.expiry(after: limit).map { $0 <= moment } ?? false }
+        }
+    }
+
+    private mutating func updateNextExpiry(after limit: Milliseconds) {
+        self.nextExpiry = self.lines.values.joined().compactMap { $0.expiry(after: limit) }.min()
     }
 
     var count: Int {

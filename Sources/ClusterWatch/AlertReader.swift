@@ -1,8 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// Reads what is sent to us; whoever sends it is not trusted with more than a few bytes and levels.
 package enum AlertReader {
@@ -15,64 +16,120 @@ package enum AlertReader {
         }
     }
 
-    package static let depthLimit = 16
-    package static let alertLimit = 1_000
-    package static let labelLimit = 64
-    package static let labelBytes = 4_096
+    /// The content of one message in Alertmanager's format.
+    package struct Message: Hashable, Sendable {
+        /// The firing alerts with a wanted name, and all resolved alerts.
+        package var alerts: [Alert] = []
+        /// The number of firing alerts with other names.
+        package var unwanted = 0
+        /// One entry for each alert that could not be read.
+        package var refusals: [Refusal] = []
+        /// The number of alerts that the sender left out (`truncatedAlerts`).
+        package var truncated = 0
+    }
 
-    /// The alerts of a message of Alertmanager's webhook, version 4.
+    /// The largest message in Alertmanager's format, in bytes.
+    package static let messageBytes = 32 << 20
+    package static let alertLimit = 100_000
+    package static let depthLimit = 64
+    package static let labelLimit = 256
+    /// The limits for one label, and for all labels of an alert.
+    package static let labelBytes = 4_096
+    package static let allLabelBytes = 128 << 10
+    private static let timestampBytes = 64
+    /// Go programs write this for a time that is not set.
+    private static let zeroTime = "0001-01-01T00:00:00"
+
+    /// Reads a webhook message of Alertmanager or Grafana, or the bare array that Prometheus and vmalert send.
     ///
-    /// One that cannot be read is given to `skip`; without that the whole message is refused for it.
-    package static func alertmanager(_ body: [UInt8], skip: ((Refusal) -> Void)? = nil) throws(Refusal) -> [Alert] {
-        let message = try self.object(body)
-        guard message["version"]?.stringValue == "4" else {
-            throw Refusal("this is no message of Alertmanager's webhook, version 4: 'version' is not \"4\"")
-        }
-        guard let alerts = message["alerts"]?.arrayValue else {
-            throw Refusal("'alerts' is not there, or no list")
+    /// Only `labels.alertname` is required. An unreadable alert does not affect the others. `now` is compared with `endsAt`.
+    package static func alertmanager(
+        _ body: [UInt8],
+        at now: Instant,
+        wanting isWanted: (_ name: String) -> Bool = { _ in true }
+    ) throws(Refusal) -> Message {
+        // A sender that cuts an annotation in the middle of a character must not lose its alerts.
+        let json = try self.json(Array(String(decoding: body, as: UTF8.self).utf8))
+        guard let alerts = json.arrayValue ?? json["alerts"]?.arrayValue else {
+            throw Refusal("the body must be a list of alerts, or an object with such a list in 'alerts'")
         }
         guard alerts.count <= self.alertLimit else {
             throw Refusal("\(alerts.count) alerts in one message; \(self.alertLimit) is the limit")
         }
-        var result: [Alert] = []
+        var message = Message()
+        message.truncated = Int(min(max(json["truncatedAlerts"]?.intValue ?? 0, 0), Int64(Int32.max)))
+        let groupStatus = json["status"]?.stringValue
         for (index, alert) in alerts.enumerated() {
             do throws(Refusal) {
-                result.append(try self.alert(alert, "alerts[\(index)]"))
+                let place = "alerts[\(index)]"
+                guard let name = alert["labels"]?["alertname"]?.stringValue, !name.isEmpty else {
+                    throw Refusal("\(place): there is no label 'alertname' with a text")
+                }
+                let isFiring = try self.isFiring(alert, groupStatus: groupStatus, at: now, place)
+                if isFiring, !isWanted(name) {
+                    message.unwanted += 1
+                } else {
+                    message.alerts.append(try self.alert(alert, named: name, isFiring: isFiring, at: now, place))
+                }
             } catch {
-                guard let skip else { throw error }
-                skip(error)
+                message.refusals.append(error)
             }
         }
-        return result
+        return message
     }
 
-    private static func alert(_ alert: JSON, _ place: String) throws(Refusal) -> Alert {
-        let isFiring: Bool
-        switch alert["status"]?.stringValue {
-        case "firing": isFiring = true
-        case "resolved": isFiring = false
+    /// Uses the alert's `status`, then its `endsAt`, then the status of its group.
+    private static func isFiring(
+        _ alert: JSON,
+        groupStatus: String?,
+        at now: Instant,
+        _ place: String
+    ) throws(Refusal) -> Bool {
+        switch alert["status"]?.stringValue?.lowercased() {
+        case "firing": return true
+        case "resolved": return false
+        case nil, "": return self.end(of: alert).map { now < $0 } ?? (groupStatus?.lowercased() != "resolved")
         default: throw Refusal("\(place): 'status' is neither \"firing\" nor \"resolved\"")
         }
-        guard let members = alert["labels"]?.members else {
-            throw Refusal("\(place): 'labels' is not there, or no object")
+    }
+
+    private static func timestamp(_ key: String, of alert: JSON) -> String? {
+        alert[key]?.stringValue.flatMap { $0.hasPrefix(self.zeroTime) ? nil : $0 }
+    }
+
+    private static func end(of alert: JSON) -> Instant? {
+        self.timestamp("endsAt", of: alert).flatMap(CELTimestamp.init(parsing:)).map {
+            Instant(milliseconds: $0.seconds * 1_000 + Int64($0.nanoseconds / 1_000_000))
         }
+    }
+
+    private static func alert(
+        _ alert: JSON,
+        named name: String,
+        isFiring: Bool,
+        at now: Instant,
+        _ place: String
+    ) throws(Refusal) -> Alert {
         var labels: [String: String] = [:]
-        for member in members {
-            guard let value = member.value.stringValue else {
-                throw Refusal("\(place): the label '\(member.name.prefix(60))' is no string")
+        for member in alert["labels"]?.members ?? [] {
+            switch member.value {
+            case .string(let text): labels[member.name] = text
+            case .int, .double, .bool: labels[member.name] = member.value.text
+            case .null: break
+            case .array, .object: throw Refusal("\(place): the label '\(member.name.prefix(60))' is no string")
             }
-            labels[member.name] = value
         }
         try self.check(labels, place)
-        guard let name = labels["alertname"], !name.isEmpty else {
-            throw Refusal("\(place): there is no label 'alertname'")
-        }
-        let began = alert["startsAt"]?.stringValue ?? ""
-        guard began.utf8.count <= 64 else {
+        let began = self.timestamp("startsAt", of: alert) ?? ""
+        guard began.utf8.count <= self.timestampBytes, !began.utf8.contains(0) else {
             throw Refusal("\(place): 'startsAt' is no moment")
         }
         var read = Alert(kind: .alert, name: name, labels: labels, isFiring: isFiring, began: began)
-        read.ended = isFiring ? "" : String(alert["endsAt"]?.stringValue?.prefix(64) ?? "")
+        if !isFiring {
+            read.ended = String(self.timestamp("endsAt", of: alert)?.prefix(self.timestampBytes) ?? "")
+        } else if let end = self.end(of: alert), now < end {
+            read.validFor = end.elapsed(since: now)
+        }
         return read
     }
 
@@ -100,13 +157,16 @@ package enum AlertReader {
         return Alert(kind: .webhook, name: name, labels: labels, isFiring: isFiring, began: identifier)
     }
 
-    private static func object(_ body: [UInt8]) throws(Refusal) -> JSON {
-        let json: JSON
+    private static func json(_ body: [UInt8]) throws(Refusal) -> JSON {
         do throws(JSONError) {
-            json = try JSON(parsing: body, limits: JSONLimits(depth: self.depthLimit))
+            return try JSON(parsing: body, limits: JSONLimits(bytes: self.messageBytes, depth: self.depthLimit))
         } catch {
             throw Refusal("the body is no JSON that we take: \(error)")
         }
+    }
+
+    private static func object(_ body: [UInt8]) throws(Refusal) -> JSON {
+        let json = try self.json(body)
         guard json.members != nil else {
             throw Refusal("the body is \(json.kindName), not an object")
         }
@@ -116,6 +176,9 @@ package enum AlertReader {
     private static func check(_ labels: [String: String], _ place: String) throws(Refusal) {
         guard labels.count <= self.labelLimit else {
             throw Refusal("\(place): \(labels.count) labels; \(self.labelLimit) is the limit")
+        }
+        guard labels.reduce(0, { $0 + $1.key.utf8.count + $1.value.utf8.count }) <= self.allLabelBytes else {
+            throw Refusal("\(place): the labels are longer than \(self.allLabelBytes) bytes in total")
         }
         for (name, value) in labels.sorted(by: { $0.key < $1.key }) {
             guard name.utf8.count + value.utf8.count <= self.labelBytes else {

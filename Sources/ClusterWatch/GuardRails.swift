@@ -47,10 +47,7 @@ struct GuardRails {
         init(_ waiting: AlertQueue.Waiting) {
             let trigger = waiting.trigger
             self.subject = waiting.concern
-            let labels = trigger.parameters.compactMap { pair in
-                waiting.accepted.alert.label(pair.value).map { (pair.name, Fact.string($0)) }
-            }
-            self.given = Dictionary(labels) { $1 }
+            self.given = waiting.values.mapValues(Fact.string)
             self.cooldown = trigger.cooldown
             self.limit = trigger.limit
             self.limitWindow = trigger.limitWindow

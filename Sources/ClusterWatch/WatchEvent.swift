@@ -15,6 +15,8 @@ package enum WatchEvent: Hashable, Sendable {
     case looked([ProbeReport], by: String = "", at: Instant)
     /// These are on disk, and nobody has acted upon them.
     case alerted([AcceptedAlert], at: Instant)
+    /// The sender has repeated these alerts, which were accepted before.
+    case repeated([Alert], at: Instant)
     /// What they told of is over, which is on disk.
     case resolved([Alert], at: Instant)
     /// A run that the watch asked for was written down and begins.
@@ -38,7 +40,8 @@ package enum WatchEvent: Hashable, Sendable {
     package var moment: Instant {
         switch self {
         case .began(let at), .clockReached(let at), .looked(_, _, let at), .alerted(_, let at),
-            .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at), .runWaits(_, _, let at),
+            .repeated(_, let at), .resolved(_, let at), .runBegan(_, _, _, let at), .startFailed(_, _, _, let at),
+            .runWaits(_, _, let at),
             .runDoubts(_, _, let at),
             .runEnded(_, _, _, _, let at), .runSettled(_, let at), .clockWasSet(_, let at),
             .asked(_, _, _, _, _, let at), .froze(_, let at),
@@ -130,6 +133,10 @@ package enum WatchNote: Hashable, Sendable {
     case steady(NodeName)
     /// What the run was started for is over, in words: the run is to be told.
     case cleared(RunID, String)
+    /// The alert of a run resolved before the run was approved; the daemon cancels the run with this reason.
+    case withdrawn(RunID, String)
+    /// These waiting alerts were not repeated in time; the store accepts them again if they are.
+    case expired([Int64], runbook: String, String)
     /// Times came while nobody watched.
     case missed(runbook: String, String)
     case frozen(Freeze)
@@ -247,7 +254,13 @@ package struct KnownRun: Hashable, Sendable {
     var wantsPlace = false
     var placeOfferedUntil: Instant?
     /// When its alert began, as its sender says, if that is known.
-    var alertBegan = ""
+    package var alertBegan = ""
+    /// The other firing alerts that this run answers: the start time of each, by its subject.
+    var twins: [String: String] = [:]
+    /// The text of its alert, once that has resolved.
+    var resolvedAlert: String?
+    /// Whether the daemon was asked to cancel it.
+    var isWithdrawn = false
 
     package init(run: RunID, runbook: String, began: Instant, ended: Instant? = nil, outcome: RunOutcome? = nil) {
         self.run = run

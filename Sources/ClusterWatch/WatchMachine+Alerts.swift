@@ -53,8 +53,8 @@ extension WatchMachine {
                 self.effects.append(.answer([accepted.number], text))
                 continue
             }
-            let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook.plan)
-            self.alerts.append(waiting)
+            let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook)
+            self.alerts.append(waiting, expiringAfter: self.settings.alertExpiry)
             if let unless = trigger.unless, let end = waiting.patientUntil, end > self.now {
                 let rest = end.elapsed(since: self.now).rounded
                 let reason = "\(self.reason(waiting)); it starts in \(rest) unless \(unless.words)"
@@ -136,17 +136,7 @@ extension WatchMachine {
             let reason = "\(text) is over before anything was begun for it"
             self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
         }
-        for run in self.runs where run.ended == nil {
-            guard let alert = run.alert.flatMap({ subjects[$0] }), alert.ends(whatBegan: run.alertBegan) else {
-                continue
-            }
-            self.effects.append(.note(.cleared(run.run, alert.text)))
-            self.tell(
-                .info,
-                run.runbook,
-                "What run \(run.run) of '\(run.runbook)' answers is over: \(alert.text). It goes on; 'selfheal cancel' ends it."
-            )
-        }
+        self.resolveRuns(by: subjects)
     }
 
     /// Starts what may start, and says whether anything waits.
@@ -204,7 +194,7 @@ extension WatchMachine {
         guard !self.flaps.flapping.isEmpty else {
             return nil
         }
-        let values = waiting.trigger.parameters.compactMap { waiting.accepted.alert.label($0.value) }
+        let values = waiting.values.values
         let node = self.flaps.flapping.filter { name in values.contains { self.mayMean($0, name) } }.min()
         return node.flatMap { self.flaps.text($0, self.settings) }.map {
             .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
@@ -230,6 +220,8 @@ extension WatchMachine {
                 && $0.trigger.kind == .alert
         }
         if !twins.isEmpty {
+            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.twins =
+                Dictionary(twins.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
             self.effects.append(
                 .answer(twins.map(\.accepted.number), "the run for \(first.accepted.alert.text) is for it, too")
             )

@@ -20,6 +20,8 @@ extension WatchMachine {
         triggered.subject = start.subject
         triggered.alert = beginning?.alert?.subject
         triggered.alertBegan = beginning?.alert?.began ?? ""
+        triggered.twins = beginning?.twins ?? [:]
+        triggered.resolvedAlert = beginning?.resolvedAlert
         triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
         triggered.locks = beginning?.locks ?? []
         triggered.isAsked = beginning?.isAsked ?? false
@@ -70,6 +72,9 @@ extension WatchMachine {
     package mutating func admit(_ run: RunID) -> String? {
         guard let known = self.runs.last(where: { $0.run == run }) else {
             return nil
+        }
+        if let alert = known.obsoleteAlert {
+            return "\(alert) has resolved"
         }
         guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
             return known.person == nil

@@ -82,6 +82,9 @@ package struct WatchMachine: Hashable, Sendable {
         let parameters: [String: Fact]
         let locks: [String]
         let isAsked: Bool
+        /// These two are passed on to the ``KnownRun``.
+        var twins: [String: String] = [:]
+        var resolvedAlert: String?
     }
 
     struct Stray: Hashable, Sendable {
@@ -208,6 +211,9 @@ package struct WatchMachine: Hashable, Sendable {
         if !self.alertHoldUntil.isEmpty {
             soonest.add(self.alertHoldUntil.values.min())
         }
+        if !self.alerts.isEmpty {
+            soonest.add(self.alerts.nextExpiry)
+        }
         if !self.afterwards.isEmpty {
             soonest.add(self.afterwards.values.lazy.map(\.at).min())
         }
@@ -279,6 +285,8 @@ package struct WatchMachine: Hashable, Sendable {
         case .clockWasSet(let offset, _): self.clockWasSet(ahead: offset)
         case .looked(let reports, let monitor, _): self.looked(reports, by: monitor)
         case .alerted(let alerts, _): self.take(alerts, areNew: true)
+        case .repeated(let alerts, _):
+            self.alerts.refresh(alerts, at: self.now, expiringAfter: self.settings.alertExpiry)
         case .resolved(let alerts, _): self.resolve(alerts)
         case .runBegan(let run, let runbook, let subject, _):
             self.runBegan(run, Start(runbook: runbook, subject: subject))
@@ -291,6 +299,7 @@ package struct WatchMachine: Hashable, Sendable {
                 known.isAsked = known.isAsked && isWaiting
                 known.isDoubtTold = known.isDoubtTold && isWaiting
             }
+            self.withdrawResolvedRuns()
             self.offerPlace()
         case .runDoubts(let run, let message, _): self.tellOfDoubt(run, message)
         case .runEnded(let run, let outcome, let hasActed, let hasLeftDoubt, _):
@@ -307,6 +316,7 @@ package struct WatchMachine: Hashable, Sendable {
             self.freeze = nil
             self.effects.append(.note(.thawed(by: person)))
         }
+        self.expireAlerts()
         self.judge()
         self.tellWhatCannotBeTold()
         self.schedule.addDueLooks(to: &self.effects, at: self.now)

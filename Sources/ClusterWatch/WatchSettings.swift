@@ -56,6 +56,8 @@ package struct WatchSettings: Hashable, Sendable {
     package var maintenance: [MaintenanceWindow] = []
     /// How often people are told that somebody still watches; never unless it is said.
     package var heartbeat: Milliseconds?
+    /// A waiting alert expires when its sender has not repeated it for this long.
+    package var alertExpiry = Milliseconds.minutes(30)
     /// Which runs are forgotten; none unless it is said.
     package var retention = Retention()
 

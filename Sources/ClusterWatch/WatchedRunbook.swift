@@ -36,6 +36,7 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// The nodes that the runbook is about.
     let scope: Set<NodeName>
     private let company: Company
+    let nodeParameters: NodeParameters
 
     /// Takes a value for every parameter that no trigger gives.
     package init(plan: Plan, parameters: [String: Fact], inventory: Inventory, settings: WatchSettings) {
@@ -57,6 +58,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.episodes = Episodes(conditions: self.watches.count)
         self.scope = Set(plan.selectedNodes(parameters: parameters, in: inventory))
         self.company = Company(of: plan, parameters: parameters, in: inventory)
+        self.nodeParameters = NodeParameters(of: plan, in: inventory)
         self.pause = Self.pause(forNodes: self.scope.count)
         self.leastSilence = staleAfter
     }
@@ -98,13 +100,17 @@ package struct WatchedRunbook: Hashable, Sendable {
             guard let parameter = self.plan.parameters.first(where: { $0.name == pair.name }) else {
                 continue
             }
-            guard let text = alert.label(pair.value) else {
+            guard let label = alert.label(pair.value) else {
                 guard let value = values[pair.name] ?? parameter.defaultValue else {
                     throw MissingLabel(text: "it has no label '\(pair.value)', which says what '\(pair.name)' is")
                 }
                 values[pair.name] = value
                 continue
             }
+            if let problem = self.nodeParameters.problem(of: pair.name, for: label) {
+                throw MissingLabel(text: "its label '\(pair.value)' (\(label.prefix(100).printable)) \(problem)")
+            }
+            let text = self.nodeParameters.value(of: pair.name, for: label)
             guard let fact = ParameterText.fact(text, of: parameter.kind) else {
                 throw MissingLabel(
                     text: "its label '\(pair.value)' is no value of '\(pair.name)', which is \(parameter.kind.example)"
@@ -122,6 +128,15 @@ package struct WatchedRunbook: Hashable, Sendable {
     /// Whether an alert asks for the runbook, or calls off what does.
     package func isConcerned(by alert: Alert) -> Bool {
         self.trigger(for: alert) != nil || self.isCalledOff(by: alert)
+    }
+
+    /// The names of the alerts that can start or inhibit the runbook.
+    package var alertNames: [String] {
+        let alerts = self.plan.alerts ?? []
+        let inhibitors = (self.plan.triggers.compactMap(\.unless) + alerts.compactMap(\.unless)).compactMap {
+            if case .alert(let alert, _) = $0.sign { alert } else { nil }
+        }
+        return (alerts + inhibitors).map(\.name)
     }
 
     func isCalledOff(by alert: Alert) -> Bool {

@@ -108,8 +108,36 @@ package final class CurlTransfer: Sendable {
     ///
     /// Succeeds if at least one recipient was accepted; the receipt names the others.
     package func send(_ mail: MailEnvelope) async throws(TransferError) -> MailReceipt {
-        let target = try mail.target()
-        let transfer = Transfer(.mail(mail), to: target, timeout: mail.timeout)
+        let transfer = Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout)
+        let answer = try await self.finishMail(transfer)
+        return MailReceipt(
+            reply: answer.dialogue.verdict ?? MailReceipt.Reply(code: answer.status, text: ""),
+            refusedRecipients: answer.dialogue.refused(of: mail.recipients),
+            duration: transfer.age
+        )
+    }
+
+    /// Goes through a mail server's greeting, TLS and login without sending the mail, and returns whether a login took place.
+    ///
+    /// libcurl skips the login if the server offers none.
+    package func logIn(_ mail: MailEnvelope) async throws(TransferError) -> Bool {
+        var mail = mail
+        mail.isLoginOnly = true
+        let answer = try await self.finishMail(Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout))
+        return answer.dialogue.replies.contains { $0.code == MailDialogue.authenticated }
+    }
+
+    /// Opens the connection of a request, including TLS and a tunnel through its proxy, and sends nothing to the server.
+    ///
+    /// - Returns: the status with which the proxy refused the tunnel, or `nil` if the server was reached.
+    package func connect(for request: HTTPRequest) async throws(TransferError) -> Int? {
+        var request = request
+        request.isConnectOnly = true
+        let status = try await self.perform(request).status
+        return status >= 300 ? status : nil
+    }
+
+    private func finishMail(_ transfer: Transfer) async throws(TransferError) -> Answer {
         let outcome = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 transfer.attach(continuation)
@@ -118,12 +146,7 @@ package final class CurlTransfer: Sendable {
         } onCancel: {
             transfer.cancel()
         }
-        let answer = try outcome.get()
-        return MailReceipt(
-            reply: answer.dialogue.verdict ?? MailReceipt.Reply(code: answer.status, text: ""),
-            refusedRecipients: answer.dialogue.refused(of: mail.recipients),
-            duration: transfer.age
-        )
+        return try outcome.get()
     }
 }
 

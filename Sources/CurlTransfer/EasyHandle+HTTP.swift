@@ -24,6 +24,9 @@ extension EasyHandle {
         self.askBeforeSending()
         // On a reused connection that dies silently libcurl repeats the request, whatever its method.
         if !request.isSafe { self.set(CURLOPT_FRESH_CONNECT, 1) }
+        if request.isConnectOnly {
+            for option in [CURLOPT_CONNECT_ONLY, CURLOPT_HTTPPROXYTUNNEL, CURLOPT_FORBID_REUSE] { self.set(option, 1) }
+        }
 
         switch (request.method, request.body) {
         case ("HEAD", _):

@@ -13,7 +13,9 @@ extension EasyHandle {
     func prepare(_ mail: MailEnvelope, of transfer: Transfer) {
         self.letTransferOwnSockets(transfer)
         self.set(CURLOPT_URL, mail.server)
-        self.set(CURLOPT_PROXY, "")
+        self.set(CURLOPT_PROXY, mail.proxy?.reveal() ?? "")
+        self.set(CURLOPT_NOPROXY, "")
+        self.set(CURLOPT_HTTPPROXYTUNNEL, 1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, mail.connectTimeout.wholeMilliseconds)
         self.set(CURLOPT_SERVER_RESPONSE_TIMEOUT, Self.mailReplySeconds)
         // A connection of its own, closed at the end: a kept one may be dead when it is needed.
@@ -25,6 +27,7 @@ extension EasyHandle {
             self.set(CURLOPT_USERNAME, credentials.user)
             self.set(CURLOPT_PASSWORD, credentials.password.reveal())
         }
+        guard !mail.isLoginOnly else { return self.set(CURLOPT_CONNECT_ONLY, 1) }
         self.set(CURLOPT_MAIL_FROM, "<\(mail.from)>")
         self.set(CURLOPT_MAIL_RCPT, mail.recipients.map { "<\($0)>" })
         self.set(CURLOPT_MAIL_RCPT_ALLLOWFAILS, 1)
@@ -59,6 +62,11 @@ extension MailEnvelope {
         return target
     }
 
+    func proxyTarget() throws(TransferError) -> TransferTarget? {
+        guard let url = self.proxy?.reveal(), !url.isEmpty else { return nil }
+        return try HTTPProxy.url(url).target()
+    }
+
     /// Refuses what a server could take for something else than was meant.
     private func validate(for target: TransferTarget) throws(TransferError) {
         let origin = target.origin
@@ -82,7 +90,8 @@ extension MailEnvelope {
             throw refuse("\(self.message.count) bytes exceed \(Self.messageLimit)", .tooLarge)
         }
         if let problem = Self.lineProblem(in: self.message) { throw refuse(problem) }
-        if self.credentials != nil, target.scheme == "smtp", self.requireTLS != .required, !target.isLoopback {
+        let isLocal = try self.proxyTarget() == nil && target.isLoopback
+        if self.credentials != nil, target.scheme == "smtp", self.requireTLS != .required, !isLocal {
             throw refuse("user and password could travel unencrypted; require TLS or use smtps://", .tlsFailed)
         }
     }

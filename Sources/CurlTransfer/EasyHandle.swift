@@ -173,6 +173,11 @@ extension EasyHandle {
         {
             return .success(Answer(status: 0, handshake: end))
         }
+        if case .request(let request) = transfer.work, request.isConnectOnly,
+            case let status = self.number(CURLINFO_HTTP_CONNECTCODE), status >= 300
+        {
+            return .success(Answer(status: status))
+        }
         let isTruncated = result == CURLE_WRITE_ERROR && self.received.truncatesBody && self.received.excess == nil
         if result == CURLE_OK || isTruncated { return .success(self.answer) }
         // We abort what is overdue when libcurl itself would still wait.

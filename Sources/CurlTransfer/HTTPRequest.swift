@@ -26,6 +26,8 @@ package struct HTTPRequest: Sendable {
     package var truncatesResponse = false
     /// A socket in the file system to connect to, in place of the URL's host and port.
     package var unixSocket: String?
+    /// Ends the transfer once the connection is open, without the request.
+    var isConnectOnly = false
     /// A PEM file of the authorities to trust, in place of the system's.
     package var trustedAuthorities: String?
     package var proxy: HTTPProxy

@@ -12,6 +12,7 @@ struct MailDialogue: Hashable, Sendable {
     static let textLimit = 400
 
     private static let startMailInput = 354
+    static let authenticated = 235
     private static let goodbye = 221
 
     private(set) var replies: [MailReceipt.Reply] = []

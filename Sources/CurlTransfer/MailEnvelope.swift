@@ -46,6 +46,10 @@ package struct MailEnvelope: Sendable {
     package var connectTimeout: Duration
     /// A PEM file of the authorities to trust, in place of the system's.
     package var trustedAuthorities: String?
+    /// The URL of a proxy to tunnel through; the environment is not consulted.
+    package var proxy: Secret<String>?
+    /// Ends the session after the login, without a mail.
+    var isLoginOnly = false
 
     package init(
         server: String,
@@ -56,8 +60,10 @@ package struct MailEnvelope: Sendable {
         message: [UInt8],
         timeout: Duration = .seconds(30),
         connectTimeout: Duration = .seconds(10),
-        trustedAuthorities: String? = nil
+        trustedAuthorities: String? = nil,
+        proxy: Secret<String>? = nil
     ) {
+        self.proxy = proxy
         self.server = server
         self.requireTLS = requireTLS
         self.credentials = credentials

@@ -133,6 +133,7 @@ extension CurlFailure {
 
     /// The request's explicit proxy, if it has one.
     var proxy: TransferTarget? {
+        if case .mail(let mail) = self.transfer.work { return try? mail.proxyTarget() }
         guard case .request(let request) = self.transfer.work else { return nil }
         return try? request.proxy.target()
     }
@@ -174,6 +175,6 @@ extension CurlFailure {
         guard case .mail(let mail) = self.transfer.work, let credentials = mail.credentials else {
             return self.transfer.target.secrets + (self.proxy?.secrets ?? [])
         }
-        return [credentials.password.reveal()].filter { !$0.isEmpty }
+        return [credentials.password.reveal()].filter { !$0.isEmpty } + (self.proxy?.secrets ?? [])
     }
 }

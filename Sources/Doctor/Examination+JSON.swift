@@ -97,6 +97,7 @@ extension ChannelFacts {
         .object([
             JSONMember("channel", .string(self.name)), JSONMember("kind", .string(self.kind)),
             JSONMember("missing_variables", .array(self.missing.map { .string($0) })),
+            JSONMember("grade", .string(self.finding.grade.rawValue)), JSONMember("says", .string(self.finding.says)),
         ])
     }
 }

@@ -99,8 +99,11 @@ package struct ChannelFacts: Hashable, Sendable {
     package var name: String
     package var kind: String
     package var missing: [String]
+    /// The result of the test that sends no message; `nil` if the channel was not tested.
+    package var check: Finding?
 
-    package init(name: String, kind: String, missing: [String] = []) {
+    package init(name: String, kind: String, missing: [String] = [], check: Finding? = nil) {
+        self.check = check
         self.name = name
         self.kind = kind
         self.missing = missing
@@ -108,7 +111,7 @@ package struct ChannelFacts: Hashable, Sendable {
 
     package var finding: Finding {
         guard !self.missing.isEmpty else {
-            return Finding(self.name, .fine, "complete")
+            return self.check ?? Finding(self.name, .unknown, "the channel was not checked")
         }
         let names = self.missing.map { "'\($0)'" }.joined(separator: ", ")
         let cure = "export it before selfheal starts; under systemd, 'EnvironmentFile=' does"

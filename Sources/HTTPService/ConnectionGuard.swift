@@ -34,6 +34,9 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     private let limits: HTTPLimits
+    private let hooks: HTTPHooks
+    /// The body limit of the current request.
+    private var bodyLimit = 0
     private let connections: OpenConnections
     private var phase = Phase.idle
     /// Whether the answer that is worked out is the last one of this connection.
@@ -44,7 +47,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
     private var hasEnded = false
     private var deadline: Scheduled<Void>?
 
-    init(_ limits: HTTPLimits, _ connections: OpenConnections) {
+    init(_ limits: HTTPLimits, _ hooks: HTTPHooks, _ connections: OpenConnections) {
+        self.hooks = hooks
         self.limits = limits
         self.connections = connections
     }
@@ -102,8 +106,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
         switch (self.phase, Self.unwrapInboundIn(data)) {
         case (.idle, .head(let head)), (.readingHead, .head(let head)): self.begin(head, context)
         case (.reading(let head, var body), .body(var piece)):
-            guard body.readableBytes + piece.readableBytes <= self.limits.bodyBytes else {
-                self.refuse(413, "a body has at most \(self.limits.bodyBytes) bytes", context)
+            if let (status, message) = self.complaint(head, bodyBytes: body.readableBytes + piece.readableBytes) {
+                self.refuse(status, message, context)
                 return
             }
             // So that the bytes have one owner, and are not copied with each piece.
@@ -146,14 +150,26 @@ final class ConnectionGuard: ChannelDuplexHandler {
         self.phase = .reading(head, body: ByteBuffer())
         self.isLast = !head.isKeepAlive || head.version != .http1_1 || head.headers.contains(name: "upgrade")
         let length = head.headers["content-length"].first.flatMap { Int($0) } ?? 0
-        if let (status, message) = self.complaint(head) {
+        self.bodyLimit = self.limits.bodyBytes
+        if let (status, message) = self.complaint(head) ?? self.complaint(head, bodyBytes: length) {
             self.refuse(status, message, context)
-        } else if length > self.limits.bodyBytes {
-            self.refuse(413, "a body has at most \(self.limits.bodyBytes) bytes, and this one \(length)", context)
         } else if head.headers["expect"].contains(where: { $0.lowercased() == "100-continue" }) {
             let goAhead = HTTPResponseHead(version: .http1_1, status: .continue)
             context.writeAndFlush(Self.wrapOutboundOut(.head(goAhead)), promise: nil)
         }
+    }
+
+    /// The refusal of a body of this size, or `nil` if the usual limit or the server's owner allows it.
+    private func complaint(_ head: HTTPRequestHead, bodyBytes count: Int) -> (status: Int, message: String)? {
+        guard count > self.bodyLimit else {
+            return nil
+        }
+        switch self.hooks.largeBody(HTTPRequest(head)) {
+        case .allow(let bytes): self.bodyLimit = bytes
+        case .refuse(let answer): return (answer.status, answer.line)
+        case nil: break
+        }
+        return count > self.bodyLimit ? (413, "a body has at most \(self.bodyLimit) bytes, and this one \(count)") : nil
     }
 
     /// What is wrong with a head that the parser takes.
@@ -227,6 +243,8 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     private func refuse(_ status: Int, _ message: String, _ context: ChannelHandlerContext) {
+        let request: HTTPRequest? = if case .reading(let head, _) = self.phase { HTTPRequest(head) } else { nil }
+        self.hooks.refused(request, HTTPAnswer(status, message))
         self.phase = .leaving
         self.wait(self.limits.answerTime, context)
         let body = ByteBuffer(string: message + "\n")
@@ -266,5 +284,16 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     private func refuseAsLate(_ context: ChannelHandlerContext) {
         self.refuse(408, "the request took longer than \(self.limits.requestTime.components.seconds) seconds", context)
+    }
+}
+
+extension HTTPRequest {
+    /// The request without its body.
+    fileprivate init(_ head: HTTPRequestHead) {
+        self.init(
+            method: head.method.rawValue,
+            path: String(head.uri.prefix { $0 != "?" }),
+            headers: head.headers.map { HTTPHeader($0.name.lowercased(), $0.value) }
+        )
     }
 }

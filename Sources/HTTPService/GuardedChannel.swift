@@ -18,13 +18,15 @@ import Synchronization
 struct GuardedChannel: HTTPChannelHandler {
     let responder: HTTPChannelHandler.Responder
     private let limits: HTTPLimits
+    private let hooks: HTTPHooks
     private let connections: OpenConnections
 
-    init(limits: HTTPLimits, connections: OpenConnections, handler: @escaping HTTPServer.Handler) {
+    init(limits: HTTPLimits, hooks: HTTPHooks, connections: OpenConnections, handler: @escaping HTTPServer.Handler) {
         self.limits = limits
+        self.hooks = hooks
         self.connections = connections
         self.responder = { request, writer, _ in
-            let answer = await handler(try await Self.read(request, limits))
+            let answer = await handler(try await Self.read(request))
             // An answer to HEAD has the head alone.
             let body = request.method == .head ? [] : answer.body
             try await writer.write(response: answer.head, body: ResponseBody(byteBuffer: ByteBuffer(bytes: body)))
@@ -49,7 +51,7 @@ struct GuardedChannel: HTTPChannelHandler {
                 withEncoderConfiguration: .init(),
                 withDecoderLimitConfiguration: parser
             )
-            try pipeline.addHandler(ConnectionGuard(self.limits, self.connections))
+            try pipeline.addHandler(ConnectionGuard(self.limits, self.hooks, self.connections))
             try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
             return Arrival(
                 try NIOAsyncChannel(
@@ -64,9 +66,9 @@ struct GuardedChannel: HTTPChannelHandler {
         await self.handleHTTP(asyncChannel: value.take(), logger: logger)
     }
 
-    private static func read(_ request: Request, _ limits: HTTPLimits) async throws -> HTTPRequest {
-        // The guard has it whole already.
-        let body = try await request.body.collect(upTo: limits.bodyBytes)
+    private static func read(_ request: Request) async throws -> HTTPRequest {
+        // The guard has the whole body already, and has enforced its limit.
+        let body = try await request.body.collect(upTo: .max)
         let path = request.head.path ?? "/"
         return HTTPRequest(
             method: request.method.rawValue,

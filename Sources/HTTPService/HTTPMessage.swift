@@ -50,6 +50,28 @@ package struct HTTPAnswer: Hashable, Sendable {
         self.headers = headers
         self.body = Array(text.utf8)
     }
+
+    /// The body as text, without the final line break.
+    package var line: String {
+        String(decoding: self.body.last == 10 ? self.body.dropLast() : self.body[...], as: UTF8.self)
+    }
+}
+
+/// Lets the owner of a server take part in what is decided before a request reaches its handler.
+///
+/// Both functions run on the thread of the sockets and must not block.
+package struct HTTPHooks: Sendable {
+    package enum LargeBody: Sendable {
+        case allow(bytes: Int)
+        case refuse(HTTPAnswer)
+    }
+
+    /// Decides on a request whose body exceeds ``HTTPLimits/bodyBytes``, given its head; `nil` keeps that limit.
+    package var largeBody: @Sendable (HTTPRequest) -> LargeBody? = { _ in nil }
+    /// Reports a request that was refused without the handler; the head is `nil` if it could not be read.
+    package var refused: @Sendable (HTTPRequest?, HTTPAnswer) -> Void = { _, _ in }
+
+    package init() {}
 }
 
 /// How much a stranger may cost.

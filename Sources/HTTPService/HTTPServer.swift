@@ -60,6 +60,7 @@ package final class HTTPServer: Sendable {
         address: String,
         port: Int,
         limits: HTTPLimits = HTTPLimits(),
+        hooks: HTTPHooks = HTTPHooks(),
         handler: @escaping Handler
     ) async throws(HTTPServerError) -> HTTPServer {
         guard (try? SocketAddress(ipAddress: address, port: port)) != nil else {
@@ -70,7 +71,7 @@ package final class HTTPServer: Sendable {
         let connections = OpenConnections(places: limits.connections)
         let started = Self.loops.next().makePromise(of: (port: Int, closed: EventLoopFuture<Void>).self)
         let server = Server(
-            childChannelSetup: GuardedChannel(limits: limits, connections: connections, handler: handler),
+            childChannelSetup: GuardedChannel(limits: limits, hooks: hooks, connections: connections, handler: handler),
             configuration: ServerConfiguration(
                 address: .hostname(address, port: port),
                 backlog: Self.backlog,

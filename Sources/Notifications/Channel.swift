@@ -8,6 +8,27 @@ internal import RunVocabulary
 protocol Channel: Sendable {
     /// Hands over one notice and returns what the other side had to remark, if anything.
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String?
+    /// The channel for the next attempt after this failure.
+    func retrying(after failure: ChannelFailure) -> any Channel
+    /// The shortest time between two messages that the other side accepts.
+    var interval: Duration { get }
+    /// Tests as much as is possible without sending a message.
+    func check(timeout: Duration) async -> ChannelCheck
+}
+
+extension Channel {
+    func retrying(after failure: ChannelFailure) -> any Channel { self }
+
+    var interval: Duration { .zero }
+}
+
+/// The result of testing a channel without sending a message.
+package enum ChannelCheck: Hashable, Sendable {
+    /// The text says what was tested, and what was not.
+    case passed(String)
+    /// The test could not tell whether the receiver is reachable.
+    case undetermined(String)
+    case failed(String)
 }
 
 /// Why one attempt came to nothing.
@@ -17,6 +38,10 @@ struct ChannelFailure: Error, Hashable, Sendable {
     var isRetriable: Bool
     /// How long the other side asks us to wait.
     var retryAfter: Duration?
+    /// Whether the other side limits our rate; such an attempt does not count as one of the policy's attempts.
+    var isRateLimit = false
+    /// The mail recipients that are still without the notice, if others have it.
+    var refusedRecipients: [MailReceipt.RefusedRecipient] = []
     var mayHaveArrived = false
     var isCancellation = false
 }
@@ -32,13 +57,15 @@ extension ChannelFailure {
     }
 
     /// What an HTTP receiver's answer means, or `nil` if it took the notice.
-    init?(_ response: HTTPResponse, from host: String, secrets: [Secret<String>]) {
+    init?(_ response: HTTPResponse, from host: String, secrets: [Secret<String>], at unixSeconds: Int64) {
         guard !(200..<300).contains(response.status) else { return nil }
         let words = Self.words(of: response, without: secrets)
+        let retryAfter = response.retryAfter(at: unixSeconds)
         self.init(
             message: "\(host) answered \(response.status)\(words); \(Self.cure(for: response.status))",
             isRetriable: Self.isTemporary(response.status),
-            retryAfter: response.header("Retry-After").flatMap { Int64($0) }.flatMap { $0 >= 0 ? .seconds($0) : nil }
+            retryAfter: retryAfter,
+            isRateLimit: response.status == 429 || retryAfter != nil
         )
     }
 
@@ -53,6 +80,7 @@ extension ChannelFailure {
         switch status {
         case 300...399: "redirects are not followed, so configure the final URL"
         case 401, 403: "check the token or the URL"
+        case 407: "check the user and password in 'proxy'"
         case 404, 410: "check the URL; the receiver may have been removed"
         case 408, 425, 429, 500...599: "it may take the notice later"
         default: "check what the receiver expects"
@@ -62,7 +90,7 @@ extension ChannelFailure {
     /// The beginning of the answer, since receivers say in it what they dislike.
     private static func words(of response: HTTPResponse, without secrets: [Secret<String>]) -> String {
         var text = ShownText.line(String(decoding: response.body.prefix(2000), as: UTF8.self), limit: 2000)
-        for secret in secrets.map({ $0.reveal() }) where !secret.isEmpty {
+        for secret in secrets.map({ $0.reveal() }).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {
             text = text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: "<secret>")
         }
         text = ShownText.line(text, limit: 120)

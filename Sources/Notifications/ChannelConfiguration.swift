@@ -8,7 +8,8 @@ package import RunVocabulary
 package enum ChannelConfiguration: Sendable {
     case smtp(SMTP)
     case webhook(Webhook)
-    case slack(Slack)
+    /// An incoming webhook of Slack, or of a chat that takes the same form; it has no signing key.
+    case slack(Webhook)
     /// Appends one JSON line per notice to a file; `/dev/stderr` prints them.
     case file(path: String)
 
@@ -23,6 +24,10 @@ package enum ChannelConfiguration: Sendable {
         package var to: [String]
         /// A PEM file of the authorities to trust, in place of the system's.
         package var trustedAuthorities: String?
+        /// The name sent with EHLO; by default this machine's host name.
+        package var hello: String?
+        /// The URL of a proxy to tunnel through.
+        package var proxy: Secret<String>?
 
         package init(
             server: String,
@@ -30,8 +35,12 @@ package enum ChannelConfiguration: Sendable {
             credentials: MailEnvelope.Credentials? = nil,
             from: String,
             to: [String],
-            trustedAuthorities: String? = nil
+            trustedAuthorities: String? = nil,
+            hello: String? = nil,
+            proxy: Secret<String>? = nil
         ) {
+            self.hello = hello
+            self.proxy = proxy
             self.server = server
             self.requireTLS = requireTLS
             self.credentials = credentials
@@ -50,26 +59,25 @@ package enum ChannelConfiguration: Sendable {
         /// Signs each message; see ``MessageSignature``.
         package var signingKey: Secret<String>?
         package var trustedAuthorities: String?
+        /// Sent as basic authentication.
+        package var credentials: MailEnvelope.Credentials?
+        /// The URL of the proxy, or an empty text for none; by default the environment decides.
+        package var proxy: Secret<String>?
 
         package init(
             url: Secret<String>,
             headers: [(name: String, value: Secret<String>)] = [],
             signingKey: Secret<String>? = nil,
-            trustedAuthorities: String? = nil
+            trustedAuthorities: String? = nil,
+            credentials: MailEnvelope.Credentials? = nil,
+            proxy: Secret<String>? = nil
         ) {
+            self.credentials = credentials
+            self.proxy = proxy
             self.url = url
             self.headers = headers
             self.signingKey = signingKey
             self.trustedAuthorities = trustedAuthorities
-        }
-    }
-
-    /// An incoming webhook of Slack, or of a chat that takes the same form.
-    package struct Slack: Sendable {
-        package var url: Secret<String>
-
-        package init(url: Secret<String>) {
-            self.url = url
         }
     }
 }

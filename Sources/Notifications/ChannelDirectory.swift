@@ -32,6 +32,7 @@ package struct ChannelDirectory: Sendable {
         let channel: any Channel
         /// Places of this channel alone, so that a slow one delays no other.
         let places: DeliveryPlaces
+        let pacer = DeliveryPacer()
     }
 
     private let entries: [String: Entry]
@@ -53,7 +54,8 @@ package struct ChannelDirectory: Sendable {
                     case .smtp(let smtp): try MailChannel(smtp, transfer: transfer)
                     case .webhook(let webhook):
                         try WebhookChannel(webhook, transfer: transfer, unixMilliseconds: unixMilliseconds)
-                    case .slack(let slack): try SlackChannel(slack, transfer: transfer)
+                    case .slack(let slack):
+                        try SlackChannel(slack, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .file(let path): try FileChannel(path: path)
                     }
                 entries[name] = Entry(channel: channel, places: DeliveryPlaces())
@@ -71,6 +73,16 @@ package struct ChannelDirectory: Sendable {
     }
 
     package var names: [String] { self.entries.keys.sorted() }
+
+    /// Tests every channel at the same time, without sending a message.
+    package func check(timeout: Duration) async -> [String: ChannelCheck] {
+        await withTaskGroup(of: (String, ChannelCheck).self) { group in
+            for (name, entry) in self.entries {
+                group.addTask { (name, await entry.channel.check(timeout: timeout)) }
+            }
+            return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+        }
+    }
 
     subscript(name: String) -> Entry? { self.entries[name] }
 }

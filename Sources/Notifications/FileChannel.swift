@@ -31,6 +31,24 @@ struct FileChannel: Channel {
         return nil
     }
 
+    /// Tests the permissions, and does not create the file.
+    func check(timeout: Duration) async -> ChannelCheck {
+        guard self.path != "/dev/stderr" else { return .passed("writes to standard error") }
+        var status = stat()
+        let exists = stat(self.path, &status) == 0
+        guard exists || errno == ENOENT else { return self.unwritable(errno) }
+        guard !exists || status.st_mode & S_IFMT != S_IFDIR else { return self.unwritable(EISDIR) }
+        let directory = String(self.path[...(self.path.lastIndex(of: "/") ?? self.path.startIndex)])
+        guard (exists ? access(self.path, W_OK) : access(directory, W_OK | X_OK)) == 0 else {
+            return self.unwritable(errno)
+        }
+        return .passed("this user can \(exists ? "write to" : "create") \(self.path)")
+    }
+
+    private func unwritable(_ code: CInt) -> ChannelCheck {
+        .failed("cannot write to '\(self.path)' (\(Self.reason(code))); check the path and its permissions")
+    }
+
     /// Returns what went wrong, if anything did.
     private static func append(_ line: [UInt8], to path: String) -> ChannelFailure? {
         // Our own stderr may be a socket, which cannot be opened by name. Not waiting for a reader, in case the path is

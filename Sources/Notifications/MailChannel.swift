@@ -2,12 +2,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+internal import Glibc
+internal import RunVocabulary
 
 struct MailChannel: Channel {
     private let configuration: ChannelConfiguration.SMTP
     private let sender: MailAddress
     private let recipients: [MailAddress]
     private let transfer: CurlTransfer
+    /// The recipients that an earlier attempt did not reach although it reached others.
+    private var refused: [MailReceipt.RefusedRecipient] = []
 
     /// Checks everything that can be known before the first mail.
     init(_ configuration: ChannelConfiguration.SMTP, transfer: CurlTransfer) throws(ChannelProblem) {
@@ -34,27 +38,76 @@ struct MailChannel: Channel {
 
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
         let message = MailMessage(notice, from: self.sender, to: self.recipients)
+        let receipt: MailReceipt
         do throws(TransferError) {
-            let receipt = try await self.transfer.send(self.envelope(message: message.bytes, timeout: timeout))
-            guard !receipt.refusedRecipients.isEmpty else { return nil }
-            let refused = receipt.refusedRecipients.map { "\($0.address) (\($0.reply.code) \($0.reply.text))" }
-            return ShownText.line("the server took it, but not for \(refused.joined(separator: ", "))", limit: 1000)
+            receipt = try await self.transfer.send(self.envelope(message: message.bytes, timeout: timeout))
         } catch {
-            throw ChannelFailure(error)
+            var failure = ChannelFailure(error)
+            if !self.refused.isEmpty {
+                (failure.message, failure.refusedRecipients) = (Self.text(of: self.refused), self.refused)
+            }
+            throw failure
         }
+        let refused = self.refused.filter { !$0.isTemporary } + receipt.refusedRecipients
+        guard !refused.contains(where: \.isTemporary) else {
+            throw ChannelFailure(message: Self.text(of: refused), isRetriable: true, refusedRecipients: refused)
+        }
+        return refused.isEmpty ? nil : Self.text(of: refused)
+    }
+
+    /// The next attempt goes only to the recipients that were refused temporarily.
+    func retrying(after failure: ChannelFailure) -> any Channel {
+        var next = self
+        next.refused = failure.refusedRecipients
+        return next
+    }
+
+    func check(timeout: Duration) async -> ChannelCheck {
+        let server = self.configuration.server
+        do throws(TransferError) {
+            let isLoggedIn = try await self.transfer.logIn(self.envelope(message: [], timeout: timeout))
+            guard isLoggedIn || self.configuration.credentials == nil else {
+                return .undetermined("\(server) answers but offers no login, so user and password were not checked")
+            }
+            return .passed(
+                "\(server) \(isLoggedIn ? "accepts the login" : "answers"); sender and recipients not checked"
+            )
+        } catch {
+            return .failed(error.message)
+        }
+    }
+
+    private static func text(of refused: [MailReceipt.RefusedRecipient]) -> String {
+        let list = refused.map { "\($0.address) (\($0.reply.code) \($0.reply.text))" }.joined(separator: ", ")
+        return ShownText.line("delivered in part: the server refused \(list)", limit: 1000)
     }
 
     private func envelope(message: [UInt8], timeout: Duration) -> MailEnvelope {
         MailEnvelope(
-            server: self.configuration.server,
+            // libcurl sends the URL's path with EHLO, and without one cuts the host name at its first dot.
+            server: "\(self.configuration.server)/\(self.configuration.hello ?? Self.hostName)",
             requireTLS: self.configuration.requireTLS,
             credentials: self.configuration.credentials,
             from: self.sender.address,
-            recipients: self.recipients.map(\.address),
+            recipients: self.refused.isEmpty
+                ? self.recipients.map(\.address) : self.refused.filter(\.isTemporary).map(\.address),
             message: message,
             timeout: timeout,
             connectTimeout: timeout,
-            trustedAuthorities: self.configuration.trustedAuthorities
+            trustedAuthorities: self.configuration.trustedAuthorities,
+            proxy: self.configuration.proxy
         )
     }
+
+    private static let hostName: String = {
+        var bytes = [CChar](repeating: 0, count: 256)
+        _ = gethostname(&bytes, bytes.count - 1)
+        let name = String(decoding: bytes.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return name.filter { $0.isASCII && ($0.isLetter || $0.isNumber || ".-_".contains($0)) }
+    }()
+}
+
+extension MailReceipt.RefusedRecipient {
+    /// Whether the server may accept the recipient later, as with greylisting.
+    fileprivate var isTemporary: Bool { self.reply.code < 500 }
 }

@@ -40,7 +40,7 @@ package struct DeliveryReport: Hashable, Sendable {
     package var isDelivered: Bool { self.outcome == .delivered }
 }
 
-/// Delivers notices: to every channel at the same time, again if that may help, and never for longer than its budget.
+/// Delivers notices: to every channel at the same time, again if that may help, and never for longer than its policy allows.
 ///
 /// Delivery is at least once. An attempt whose answer got lost is repeated under the same id, which mail readers
 /// (`Message-ID`) and webhooks (`Idempotency-Key`) recognise. The service keeps nothing: what must survive a crash is
@@ -49,8 +49,10 @@ package struct NotificationService: Sendable {
     /// How hard one channel is tried.
     package struct Policy: Hashable, Sendable {
         package var attempts: Int
-        /// Time for everything: waiting in line, all attempts and the pauses between them.
+        /// Time for all attempts and the pauses between them.
         package var budget: Duration
+        /// Additional time for waiting in line and for the receiver's rate limit.
+        package var longestWait: Duration
         /// Time for one attempt, if the budget has as much left.
         package var attemptTimeout: Duration
         /// Doubles with each attempt, up to the longest.
@@ -60,6 +62,7 @@ package struct NotificationService: Sendable {
         package init(
             attempts: Int = 3,
             budget: Duration = .seconds(30),
+            longestWait: Duration = .seconds(120),
             attemptTimeout: Duration = .seconds(10),
             firstPause: Duration = .seconds(1),
             longestPause: Duration = .seconds(10)
@@ -67,6 +70,7 @@ package struct NotificationService: Sendable {
             precondition(attempts > 0 && budget > .zero && attemptTimeout > .zero)
             self.attempts = attempts
             self.budget = budget
+            self.longestWait = longestWait
             self.attemptTimeout = attemptTimeout
             self.firstPause = firstPause
             self.longestPause = longestPause
@@ -76,12 +80,20 @@ package struct NotificationService: Sendable {
     private let directory: ChannelDirectory
     private let policy: Policy
     private let clock: any Clock<Duration>
+    /// The time since this service was created.
+    private let uptime: @Sendable () -> Duration
 
     package init(directory: ChannelDirectory, policy: Policy = Policy(), clock: any Clock<Duration> = ContinuousClock())
     {
         self.directory = directory
         self.policy = policy
         self.clock = clock
+        self.uptime = Self.stopwatch(clock)
+    }
+
+    private static func stopwatch<C: Clock<Duration>>(_ clock: C) -> @Sendable () -> Duration {
+        let start = clock.now
+        return { start.duration(to: clock.now) }
     }
 
     /// Delivers one notice and reports on every channel, in the order given; a name given twice counts once.
@@ -106,12 +118,12 @@ package struct NotificationService: Sendable {
         }
         let started = clock.now
         let noTime = DeliveryReport.Outcome.failed(
-            "found no free place within \(self.policy.budget); see why it is slow"
+            "found no free place within \(self.policy.longestWait); see why it is slow"
         )
         var report = DeliveryReport(channel: name, outcome: noTime, attempts: 0, duration: .zero)
-        switch await entry.places.enter(patience: self.policy.budget, clock: clock) {
+        switch await entry.places.enter(patience: self.policy.longestWait, clock: clock) {
         case .entered:
-            await self.attempt(notice, by: entry.channel, since: started, clock: clock, &report)
+            await self.attempt(notice, by: entry, since: started, clock: clock, &report)
             entry.places.leave()
         case .turnedAway:
             report.outcome = .failed(
@@ -128,15 +140,34 @@ package struct NotificationService: Sendable {
 
     private func attempt<C: Clock<Duration>>(
         _ notice: Notice,
-        by channel: any Channel,
+        by entry: ChannelDirectory.Entry,
         since started: C.Instant,
         clock: C,
         _ report: inout DeliveryReport
     ) async {
+        var channel = entry.channel
         var pause = self.policy.firstPause
+        var waited = min(started.duration(to: clock.now), self.policy.longestWait)
+        var failures = 0
+        var last: ChannelFailure?
+        /// The report if no later attempt succeeds; a mail that some recipients have counts as delivered.
+        func giveUp(_ note: String? = nil) {
+            let text = [last?.message, note].compactMap { $0 }.joined(separator: "; ")
+            let isPartial = last?.refusedRecipients.isEmpty == false
+            (report.outcome, report.remark) = isPartial ? (.delivered, text) : (.failed(text), nil)
+        }
+        let tooLong = "the rate limit lasts longer than the \(self.policy.longestWait) that a notice waits"
         while true {
-            let left = self.policy.budget - started.duration(to: clock.now)
-            guard left > .zero else { return }
+            while let wait = entry.pacer.takeTurn(at: self.uptime(), interval: channel.interval) {
+                guard waited + wait <= self.policy.longestWait else { return giveUp(tooLong) }
+                guard (try? await clock.sleep(for: wait)) != nil else {
+                    return giveUp("cancelled while waiting to send")
+                }
+                waited += wait
+            }
+            let end = started.advanced(by: self.policy.budget + waited)
+            let left = clock.now.duration(to: end)
+            guard left > .zero else { return giveUp("another attempt would exceed \(self.policy.budget)") }
             report.attempts += 1
             do throws(ChannelFailure) {
                 report.remark = try await channel.send(notice, timeout: min(left, self.policy.attemptTimeout))
@@ -144,20 +175,23 @@ package struct NotificationService: Sendable {
                 report.mayHaveArrived = false
                 return
             } catch {
-                report.outcome = .failed(error.message)
+                last = error
                 report.mayHaveArrived = report.mayHaveArrived || error.mayHaveArrived
-                guard error.isRetriable, !error.isCancellation, report.attempts < self.policy.attempts else { return }
+                failures += error.isRateLimit ? 0 : 1
+                guard error.isRetriable, !error.isCancellation, failures < self.policy.attempts else { return giveUp() }
                 let wait = max(pause, error.retryAfter ?? .zero)
-                guard started.duration(to: clock.now) + wait < self.policy.budget else {
-                    report.outcome = .failed("\(error.message); another attempt would exceed \(self.policy.budget)")
-                    return
+                if error.isRateLimit {
+                    guard waited + wait <= self.policy.longestWait else { return giveUp(tooLong) }
+                    entry.pacer.hold(until: self.uptime() + wait)
+                } else {
+                    guard clock.now.advanced(by: wait) < end else {
+                        return giveUp("another attempt would exceed \(self.policy.budget)")
+                    }
+                    guard (try? await clock.sleep(for: wait)) != nil else {
+                        return giveUp("cancelled while waiting to try again")
+                    }
                 }
-                do {
-                    try await clock.sleep(for: wait)
-                } catch {
-                    report.outcome = .failed("cancelled while waiting to try again")
-                    return
-                }
+                channel = channel.retrying(after: error)
                 pause = min(pause * 2, self.policy.longestPause)
             }
         }

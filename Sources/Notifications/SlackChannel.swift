@@ -8,29 +8,32 @@ internal import RunVocabulary
 ///
 /// The service knows no idempotency: a notice whose answer got lost can appear twice.
 struct SlackChannel: Channel {
-    private let url: Secret<String>
-    private let transfer: CurlTransfer
+    private let endpoint: HTTPEndpoint
 
-    init(_ configuration: ChannelConfiguration.Slack, transfer: CurlTransfer) throws(ChannelProblem) {
-        self.url = configuration.url
-        self.transfer = transfer
-        try WebhookChannel.check(self.request(text: "", timeout: .seconds(1)))
+    /// Slack accepts one message per second on an incoming webhook; the rest is a margin for network delays.
+    var interval: Duration { .milliseconds(1_100) }
+
+    init(
+        _ configuration: ChannelConfiguration.Webhook,
+        transfer: CurlTransfer,
+        unixMilliseconds: @escaping @Sendable () -> Int64
+    ) throws(ChannelProblem) {
+        self.endpoint = try HTTPEndpoint(
+            configuration,
+            ownHeaders: [],
+            transfer: transfer,
+            unixMilliseconds: unixMilliseconds
+        )
     }
 
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String? {
-        let request = self.request(text: Self.escaped(notice.presentable.plainText), timeout: timeout)
-        return try await WebhookChannel.post(request, by: self.transfer, secrets: [self.url])
+        let text = Self.escaped(notice.presentable.plainText)
+        try await self.endpoint.post(JSON.object([JSONMember("text", .string(text))]).bytes, timeout: timeout)
+        return nil
     }
 
-    private func request(text: String, timeout: Duration) -> HTTPRequest {
-        HTTPRequest(
-            method: "POST",
-            url: self.url.reveal(),
-            headers: [HTTPHeader("Content-Type", "application/json; charset=utf-8")],
-            body: JSON.object([JSONMember("text", .string(text))]).bytes,
-            timeout: timeout,
-            connectTimeout: timeout
-        )
+    func check(timeout: Duration) async -> ChannelCheck {
+        await self.endpoint.check(timeout: timeout)
     }
 
     /// The three characters with a meaning of their own; without this a text could call everybody.

@@ -169,8 +169,8 @@ package struct Gate: Hashable, Sendable {
 }
 
 package struct Notice: Hashable, Sendable {
-    /// After so long a channel that has not taken it is given up.
-    package static let longestDelivery = Milliseconds.seconds(30)
+    /// The longest that a delivery takes: 30 seconds of attempts and 2 minutes of waiting for a rate limit.
+    package static let longestDelivery = Milliseconds.seconds(150)
 
     package var id: NoticeID
     package var step: StepKey?

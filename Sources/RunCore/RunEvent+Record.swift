@@ -125,6 +125,9 @@ extension RunEvent {
             if let failure = delivery.failure {
                 writer.field("failure", failure)
             }
+            if let warning = delivery.warning {
+                writer.field("warning", warning)
+            }
             writer.endObject()
         }
         writer.endArray()
@@ -232,7 +235,11 @@ struct RecordReader {
         for json in try self.list("deliveries") {
             let reader = RecordReader(body: json, kind: self.kind)
             deliveries.append(
-                Delivery(channel: try reader.text("channel"), failure: reader.optionalText("failure"))
+                Delivery(
+                    channel: try reader.text("channel"),
+                    failure: reader.optionalText("failure"),
+                    warning: reader.optionalText("warning")
+                )
             )
         }
         return deliveries

@@ -148,16 +148,31 @@ package struct NoticeID: Name {
     package init(_ text: String) {
         self.text = text
     }
+
+    /// Whether this is the request that approvers get when a gate opens, and not the notice of a `notify` step.
+    ///
+    /// No step waits for such a notice. Its result is journaled only if a delivery had a problem.
+    package var isApprovalRequest: Bool {
+        self.text.hasSuffix("-gate")
+    }
 }
 
 package struct Delivery: Hashable, Sendable {
     package var channel: String
     /// Nothing when it was delivered.
     package var failure: String?
+    /// The recipients that were refused although the channel delivered to others.
+    package var warning: String?
 
-    package init(channel: String, failure: String?) {
+    package init(channel: String, failure: String?, warning: String? = nil) {
         self.channel = channel
         self.failure = failure
+        self.warning = warning
+    }
+
+    /// The failure or the warning, or `nil` if every recipient got the notice.
+    package var problem: String? {
+        self.failure ?? self.warning
     }
 }
 

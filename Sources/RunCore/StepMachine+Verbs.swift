@@ -105,11 +105,11 @@ extension StepMachine {
 
     /// Told is told if one channel took it; a loss is recorded with its reason.
     func finishTelling(_ deliveries: [Delivery]) -> StepCompletion {
-        let failures = deliveries.compactMap { delivery in
-            delivery.failure.map { "\(delivery.channel): \($0)" }
+        let problems = deliveries.compactMap { delivery in
+            delivery.problem.map { "\(delivery.channel): \($0)" }
         }
-        let reason = failures.isEmpty ? nil : failures.joined(separator: "; ")
-        return StepCompletion(failures.count < deliveries.count ? .succeeded : .failed, reason: reason)
+        let reason = problems.isEmpty ? nil : problems.joined(separator: "; ")
+        return StepCompletion(deliveries.contains { $0.failure == nil } ? .succeeded : .failed, reason: reason)
     }
 
     func choose(_ action: ChooseAction, _ context: inout RunContext) -> StepCompletion {

@@ -82,7 +82,7 @@ package struct VoteMismatch: Hashable, Sendable {
             switch event {
             case .observed(let request, _, _), .probed(let request, _, _): self.requests.contains(request)
             case .began(let action, _), .ended(let action, _, _): self.actions.contains(action)
-            case .told(let notice, _, _): self.notices.contains(notice)
+            case .told(let notice, _, _): notice.isApprovalRequest || self.notices.contains(notice)
             case .started, .refused, .resumed, .voted, .clockReached, .cancelRequested, .settled, .triggerCleared: true
             }
         }

@@ -351,7 +351,11 @@ package struct RunDriver: Sendable {
                 return
             }
             work.addTask { [binding = self.binding] in
-                _ = await world.messenger.tell(Notice(asking: gate, of: binding.run), of: binding, at: world.clock.now)
+                let notice = Notice(asking: gate, of: binding.run)
+                let deliveries = await world.messenger.tell(notice, of: binding, at: world.clock.now)
+                if deliveries.contains(where: { $0.problem != nil }) {
+                    inbox.post { .told(notice.id, deliveries: deliveries, at: $0) }
+                }
             }
         case .closeGate, .note, .finish: break
         }

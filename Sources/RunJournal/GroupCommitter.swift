@@ -104,6 +104,21 @@ final class GroupCommitter: Sendable {
         try? self.database.close()
     }
 
+    /// Checkpoints the whole log, and calls `completion` before any other write can happen.
+    func checkpoint(then completion: @escaping Completion) {
+        self.database.asyncWriteWithoutTransaction { database in
+            do {
+                if let fault = self.fault {
+                    return completion(fault)
+                }
+                try database.checkpoint(.truncate)
+                completion(nil)
+            } catch {
+                completion(.writing(to: self.folder.database, error))
+            }
+        }
+    }
+
     func durability() async throws(StoreError) -> Durability {
         do {
             return try await self.database.writeWithoutTransaction { try Durability.read($0) }

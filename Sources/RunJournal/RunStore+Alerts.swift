@@ -16,6 +16,8 @@ package struct AlertRow: Hashable, Sendable {
     package var body: String
     /// Who named the delivery, where `began` is that name: the same one again is known, whatever its subject.
     package var delivery: String?
+    /// Whether its sender repeats it: a repeat replaces the body of the waiting row, or replaces an expired row.
+    package var isRepeated = false
 
     package init(
         runbook: String,
@@ -41,17 +43,21 @@ package struct AlertEnd: Sendable {
     let known: [AlertRow]
     /// By which this very word is known again, where it says nothing of the incident that it is about.
     let delivery: AlertRow?
+    /// The runbooks that accept the subject anew after this, because its sender gives no start time to tell incidents apart.
+    let reopens: [String]
     let ends: @Sendable (_ began: String) -> Bool
 
     package init(
         subject: String,
         known: [AlertRow] = [],
         delivery: AlertRow? = nil,
+        reopens: [String] = [],
         ends: @escaping @Sendable (_ began: String) -> Bool
     ) {
         self.subject = subject
         self.known = known
         self.delivery = delivery
+        self.reopens = reopens
         self.ends = ends
     }
 }
@@ -101,6 +107,23 @@ extension RunStore {
     package func answerAlerts(_ numbers: [Int64], _ answer: String) async throws(StoreError) {
         try WorkCheck.check(setting: "answer", answer)
         try await self.writer().perform(.answerAlerts(numbers, answer))
+    }
+
+    /// Marks waiting alerts as expired, so that a repeat is accepted as a new alert.
+    package func expireAlerts(_ numbers: [Int64]) async throws(StoreError) {
+        try await self.answerAlerts(numbers, AlertInbox.expired)
+    }
+
+    /// Says for each row whether ``takeAlerts(_:beforeFlush:)`` would find it a duplicate.
+    package func hasAlerts(_ rows: [AlertRow]) async throws(StoreError) -> [Bool] {
+        try await self.read { database in
+            let query = try database.cachedStatement(
+                sql: "SELECT 1 FROM alert WHERE \(AlertInbox.key) AND answer IS NOT ?"
+            )
+            return try rows.map {
+                try Int.fetchOne(query, arguments: [$0.runbook, $0.subject, $0.began, AlertInbox.expired]) != nil
+            }
+        }
     }
 
     /// Answers what is over and has no answer; says of each word whether it was new.
@@ -176,6 +199,10 @@ extension RunStore {
 
 /// The table of alerts, as the writer sees it.
 enum AlertInbox {
+    /// The stored answer of an expired alert.
+    static let expired = "expired"
+    static let key = "runbook = ? AND subject = ? AND began = ?"
+
     static func take(_ rows: [AlertRow], in database: Database) throws -> [Int64?] {
         let insert = try PreparedWrite(
             """
@@ -187,6 +214,12 @@ enum AlertInbox {
         return try rows.map { row in
             guard try self.isNew(row, in: database) else {
                 return nil
+            }
+            if row.isRepeated {
+                try database.cachedStatement(sql: "DELETE FROM alert WHERE \(self.key) AND answer = ?")
+                    .execute(arguments: [row.runbook, row.subject, row.began, self.expired])
+                try database.cachedStatement(sql: "UPDATE alert SET body = ? WHERE \(self.key) AND answer IS NULL")
+                    .execute(arguments: [row.body, row.runbook, row.subject, row.began])
             }
             try insert.bind(row.runbook, at: 1)
             try insert.bind(row.subject, at: 2)
@@ -242,6 +275,14 @@ enum AlertInbox {
             let sql = "SELECT number, began FROM alert WHERE subject = ? AND answer IS NULL"
             let open = try Row.fetchAll(database, sql: sql, arguments: [end.subject])
             try self.answer(open.filter { end.ends($0[1]) }.map { $0[0] }, answer, in: database)
+            for row in end.known {
+                try database.cachedStatement(sql: "UPDATE alert SET answer = ? WHERE \(self.key) AND answer = ?")
+                    .execute(arguments: [answer, row.runbook, row.subject, row.began, self.expired])
+            }
+            for runbook in end.reopens {
+                try database.cachedStatement(sql: "UPDATE alert SET began = 'resolved ' || number WHERE \(self.key)")
+                    .execute(arguments: [runbook, end.subject, ""])
+            }
             return true
         }
     }

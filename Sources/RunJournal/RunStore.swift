@@ -173,6 +173,17 @@ extension RunStore {
         self.settings?.change([StoreSetting(key: key, value: value)])
     }
 
+    /// Moves the write-ahead log into the database file, so that this file alone holds the store.
+    ///
+    /// No write happens while `completion` runs, so a process can exit there.
+    package func checkpoint(then completion: @escaping @Sendable (StoreError?) -> Void) {
+        do {
+            try self.writer().checkpoint(then: completion)
+        } catch {
+            completion(error)
+        }
+    }
+
     /// Why nothing more is accepted, if nothing is: a write has failed, or the store was closed.
     package var fault: StoreError? {
         self.committer?.fault

@@ -32,7 +32,7 @@ struct OpenBusiness {
                 return "'\(effect)' came to its end, and now it is not sent"
             }
         case .told(let notice, _, _):
-            guard self.notices.contains(notice) else {
+            guard notice.isApprovalRequest || self.notices.contains(notice) else {
                 return "the notice '\(notice)' was sent, and now it is not"
             }
         case .clockReached(let at):

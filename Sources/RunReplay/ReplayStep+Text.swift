@@ -21,7 +21,7 @@ extension RunEvent {
             return ["\(vote.person) answers at \(step): \(vote.decision.rawValue)\(comment)"]
         case .told(_, let deliveries, _):
             return deliveries.map { delivery in
-                "\(delivery.channel): \(delivery.failure.map { "could not be told: \($0)" } ?? "told")"
+                "\(delivery.channel): \(delivery.failure.map { "could not be told: \($0)" } ?? delivery.warning ?? "told")"
             }
         case .clockReached: return ["the clock goes on"]
         case .cancelRequested(let person, let because, _):

@@ -175,7 +175,7 @@ extension Rehearsal {
         case .flapping(_, let text): self.note(.monitor, text)
         case .steady(let node): self.note(.monitor, target: node, "is steady again")
         case .cleared(_, let text): self.note(.trigger, "\(text); the run goes on")
-        case .missed(_, let text): self.note(.trigger, text)
+        case .missed(_, let text), .withdrawn(_, let text), .expired(_, _, let text): self.note(.trigger, text)
         case .frozen(let freeze): self.note(.trigger, freeze.text)
         case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
         case .untold(let notice): self.note(.notice, "left out, because there is too much to tell: \(notice.message)")

@@ -9,7 +9,7 @@ package struct Channel: Hashable, Sendable {
         case smtp(Mail)
         case webhook(Webhook)
         /// An incoming webhook, whose address is all that a stranger would need.
-        case slack(url: Secret<String>)
+        case slack(Webhook)
         /// One JSON line per notice.
         case file(path: String)
         /// The standard error of whoever runs the engine.
@@ -42,6 +42,9 @@ package struct Channel: Hashable, Sendable {
         package var credentials: Credentials?
         /// A PEM file of the authorities to trust, in place of the system's.
         package var trustedAuthorities: String?
+        /// The name sent with EHLO.
+        package var hello: String?
+        package var proxy: Secret<String>?
     }
 
     package struct Credentials: Hashable, Sendable {
@@ -61,5 +64,8 @@ package struct Channel: Hashable, Sendable {
         package var signingKey: Secret<String>?
         /// A PEM file of the authorities to trust, in place of the system's.
         package var trustedAuthorities: String?
+        package var credentials: Credentials?
+        /// The URL of the proxy, or an empty text for none; by default the environment decides.
+        package var proxy: Secret<String>?
     }
 }

@@ -51,8 +51,8 @@ extension ConfigurationReader {
         let kind: Channel.Kind? =
             switch word.value {
             case .smtp: self.mail(&reader)
-            case .webhook: self.webhook(&reader)
-            case .slack: self.webAddress(&reader, "url", isSecret: true).map { .slack(url: $0) }
+            case .webhook: self.webhook(&reader, isSlack: false).map { .webhook($0) }
+            case .slack: self.webhook(&reader, isSlack: true).map { .slack($0) }
             case .file: reader.requiredText("path").map { .file(path: self.folders.resolve($0)) }
             case .console: .console
             }
@@ -71,6 +71,11 @@ extension ConfigurationReader {
         let encryption = reader.word("tls", Channel.Mail.Encryption.self)
         let credentials = self.credentials(&reader)
         let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        let hello = reader.text("hello")
+        if let hello, !Characters.isHost(hello.value) || hello.value.contains("%") {
+            self.sink.report(.badHost(hello.value, at: hello.span))
+        }
+        let proxy = self.channelProxy(&reader)
         guard let server, let from else {
             return nil
         }
@@ -85,7 +90,9 @@ extension ConfigurationReader {
                 from: from,
                 to: recipients,
                 credentials: credentials,
-                trustedAuthorities: authorities
+                trustedAuthorities: authorities,
+                hello: hello?.value,
+                proxy: proxy
             )
         )
     }
@@ -158,18 +165,46 @@ extension ConfigurationReader {
 
     // MARK: HTTP
 
-    private func webhook(_ reader: inout MappingReader) -> Channel.Kind? {
-        let url = self.webAddress(&reader, "url", isSecret: false)
-        let key = self.secret("signing_key", or: ["secret"], &reader)?.value
+    private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> Channel.Webhook? {
+        let url = self.webAddress(&reader, "url", isSecret: isSlack)
+        let key = isSlack ? nil : self.secret("signing_key", or: ["secret"], &reader)?.value
         let headers = (reader.named("headers", "a mapping of names to texts") ?? []).compactMap { name, node in
             self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
                 Channel.Webhook.Header(name: name.value, value: $0.value)
             }
         }
         let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
+        let credentials = self.credentials(&reader)
+        let proxy = self.channelProxy(&reader)
         return url.map {
-            .webhook(Channel.Webhook(url: $0, headers: headers, signingKey: key, trustedAuthorities: authorities))
+            Channel.Webhook(
+                url: $0,
+                headers: headers,
+                signingKey: key,
+                trustedAuthorities: authorities,
+                credentials: credentials,
+                proxy: proxy
+            )
         }
+    }
+
+    /// Reads a proxy's URL, which may hold a password; `none` becomes an empty text.
+    private func channelProxy(_ reader: inout MappingReader) -> Secret<String>? {
+        guard let text = reader.text("proxy") else {
+            return nil
+        }
+        guard text.value != "none" else {
+            return Secret("")
+        }
+        let scheme = ["http://", "https://", "socks5://", "socks5h://"].first { text.value.hasPrefix($0) }
+        guard let scheme, text.value != scheme, text.value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            self.sink.report(.badChannelProxy(in: reader.what, at: text.span))
+            return nil
+        }
+        if text.value.contains("@"), !self.expanded.contains(text.span) {
+            self.sink.report(.secretInFile("proxy", at: text.span))
+        }
+        return Secret(text.value)
     }
 
     /// An address; what it was is never said, since for many receivers it is the only secret there is.

@@ -102,6 +102,7 @@ extension ConfigurationReader {
         self.load(&reader, &load)
         settings.maintenance = self.maintenance(&reader)
         settings.heartbeat = self.span("heartbeat", least: .minutes(1), &reader)?.value
+        settings.alertExpiry = self.span("alert_expiry", least: .seconds(1), &reader)?.value ?? settings.alertExpiry
         return runbooks
     }
 

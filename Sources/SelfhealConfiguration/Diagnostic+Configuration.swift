@@ -254,6 +254,15 @@ extension Diagnostic {
         self.error(519, "\(channel) has no web address here", at: span, help: "write https://host/path")
     }
 
+    package static func badChannelProxy(in channel: String, at span: SourceSpan) -> Self {
+        self.error(
+            519,
+            "the proxy of \(channel) is not a URL",
+            at: span,
+            help: "write http://host:port (or https://, socks5://, socks5h://), or 'none' to connect directly"
+        )
+    }
+
     package static func secretInFile(_ key: String, at span: SourceSpan) -> Self {
         self.warning(
             520,

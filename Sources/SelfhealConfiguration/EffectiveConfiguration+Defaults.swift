@@ -17,6 +17,7 @@ extension EffectiveConfiguration {
             (["monitoring", "down_after"], number(watch.downAfter)),
             (["monitoring", "up_after"], number(watch.upAfter)),
             (["watch", "ask", "timeout"], seconds(watch.askFor)), (["watch", "cooldown"], seconds(watch.cooldown)),
+            (["watch", "alert_expiry"], seconds(watch.alertExpiry)),
             (["watch", "concurrent_runs"], number(watch.concurrentRuns)),
             (["watch", "panic_threshold"], number(watch.panicThreshold)),
             (["watch", "limit", "runs"], number(watch.limit)),

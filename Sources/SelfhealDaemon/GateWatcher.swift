@@ -20,6 +20,9 @@ final class GateWatcher: RunObserver {
         /// Acts that change the world, until they have ended.
         var acts: [EffectID: Act] = [:]
         var refusal: String?
+        /// Whether a `notify` step has delivered a notice since the last step that did any work.
+        var hasNotified = false
+        var failure: (outcome: RunOutcome, reason: String)?
     }
 
     private let base: any RunObserver
@@ -27,14 +30,17 @@ final class GateWatcher: RunObserver {
     private let changed: @Sendable (Bool) -> Void
     /// Hears that something is in doubt, which the run may still have a route for.
     private let doubted: @Sendable () -> Void
+    private let delivered: @Sendable (NoticeID, [Delivery]) -> Void
     private let state = Mutex(State())
 
     init(
         base: any RunObserver,
         metrics: WatchMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
-        doubted: @escaping @Sendable () -> Void
+        doubted: @escaping @Sendable () -> Void,
+        delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void
     ) {
+        self.delivered = delivered
         self.doubted = doubted
         self.base = base
         self.metrics = metrics
@@ -46,7 +52,18 @@ final class GateWatcher: RunObserver {
         self.state.withLock { $0.refusal }
     }
 
+    /// The ending of a run that failed or escalated, unless its last action was a successful `notify`.
+    var unreportedFailure: (outcome: RunOutcome, reason: String)? {
+        self.state.withLock { $0.hasNotified ? nil : $0.failure }
+    }
+
     func happened(_ event: RunEvent, in run: RunID) {
+        if case .told(let notice, let deliveries, _) = event {
+            if !notice.isApprovalRequest {
+                self.state.withLock { $0.hasNotified = deliveries.contains { $0.failure == nil } }
+            }
+            self.delivered(notice, deliveries)
+        }
         if case .refused(let reason, _) = event {
             self.state.withLock { $0.refusal = reason }
         }
@@ -72,6 +89,10 @@ final class GateWatcher: RunObserver {
             if self.state.withLock({ $0.doubts.contains(lane) }) {
                 self.change { _ = $0.doubts.remove(lane) }
             }
+        case .note(.entered(_, let verb, _)) where verb != "finish": self.state.withLock { $0.hasNotified = false }
+        case .note(.left(_, let outcome, _)) where outcome == .timedOut: self.state.withLock { $0.hasNotified = false }
+        case .finish(let outcome, let reason) where outcome == .failed || outcome == .escalated:
+            self.state.withLock { $0.failure = (outcome, reason) }
         case .act(let act) where act.effectClass.changesTheWorld:
             self.state.withLock { $0.acts[act.effect] = act }
             self.metrics.attempted(act.effectClass, on: act.target)

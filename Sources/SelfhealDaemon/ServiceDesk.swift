@@ -21,32 +21,38 @@ struct ServiceDesk: Sendable {
     let pulse: Pulse
     /// Hands over to the watch.
     let send: @Sendable (WatchEvent) -> Void
+    let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
+    /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
+    let report: @Sendable (WatchNotice, _ topic: String) -> Void
     let nextIdentifier: @Sendable () -> String
 
     /// How far the clocks of a sender and us may be apart; an older message is one that somebody recorded.
     static let replayWindow = Int64(300)
 
-    private var runbooks: [WatchedRunbook] {
+    var runbooks: [WatchedRunbook] {
         self.current.watched
     }
 
     /// Without the section, nobody is believed any more until the restart that closes the port.
-    private var settings: HTTPSettings? {
+    var settings: HTTPSettings? {
         self.engine.configuration.http
     }
 
     func answer(_ request: HTTPRequest) async -> HTTPAnswer {
         let parts = request.path.split(separator: "/", omittingEmptySubsequences: true)
         let looks = ["GET", "HEAD"]
+        guard !request.isForAlertmanager else {
+            return await self.answer(request, by: ["POST"]) { await self.alertmanager(request) }
+        }
         switch (parts.first.map(String.init), parts.count) {
         case ("metrics", 1): return await self.answer(request, by: looks) { await self.metricsPage() }
         case ("health", 1): return await self.answer(request, by: looks) { self.health() }
         case ("ready", 1): return await self.answer(request, by: looks) { self.readiness() }
-        case ("alertmanager", 1): return await self.answer(request, by: ["POST"]) { await self.alertmanager(request) }
         case ("webhooks", 2):
             return await self.answer(request, by: ["POST"]) { await self.webhook(String(parts[1]), request) }
         default:
-            return HTTPAnswer(404, "there are /metrics, /health, /ready, /alertmanager and /webhooks/NAME\n")
+            let routes = "there are /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME\n"
+            return self.refused(request, HTTPAnswer(404, routes))
         }
     }
 
@@ -57,7 +63,7 @@ struct ServiceDesk: Sendable {
     ) async -> HTTPAnswer {
         guard methods.contains(request.method) else {
             let allowed = HTTPHeader("Allow", methods.joined(separator: ", "))
-            return HTTPAnswer(405, "\(methods[0]) this\n", headers: [allowed])
+            return self.refused(request, HTTPAnswer(405, "\(methods[0]) this\n", headers: [allowed]))
         }
         return await body()
     }
@@ -111,40 +117,40 @@ struct ServiceDesk: Sendable {
 
     // MARK: What is sent to us
 
-    private func alertmanager(_ request: HTTPRequest) async -> HTTPAnswer {
+    /// The refusal of a sender that may not post in Alertmanager's format, or `nil` if it may.
+    func refusal(ofAlertSender request: HTTPRequest) -> HTTPAnswer? {
         guard let settings = self.settings else {
-            return self.refused(HTTPAnswer(404, "alerts are not taken any more\n"))
+            return HTTPAnswer(404, "alerts are not taken any more\n")
         }
         guard let key = settings.alertmanager else {
-            return self.refused(
-                HTTPAnswer(403, "no alerts are taken: 'http: { alertmanager: … }' does not say who may send them\n")
-            )
+            return HTTPAnswer(403, "no alerts are taken: 'http: { alertmanager: … }' does not say who may send them\n")
         }
-        if let refusal = self.refusal(of: request, key) {
-            return self.refused(refusal)
+        return self.refusal(of: request, key)
+    }
+
+    private func alertmanager(_ request: HTTPRequest) async -> HTTPAnswer {
+        if let refusal = self.refusal(ofAlertSender: request) {
+            return self.refused(request, refusal)
         }
-        do throws(AlertReader.Refusal) {
-            // What is refused is not sent again, so the alerts beside it are taken.
-            var refusal: AlertReader.Refusal?
-            let alerts = try AlertReader.alertmanager(request.body) { refusal = refusal ?? $0 }
-            let answer = await self.take(alerts)
-            guard let refusal, answer.status == 200 else {
-                return answer
-            }
-            return self.refused(
-                HTTPAnswer(400, refusal.message + (alerts.isEmpty ? "\n" : "; those that can be read are taken\n"))
-            )
-        } catch {
-            return self.refused(HTTPAnswer(400, error.message + "\n"))
+        guard request.body.count > Self.inlineBytes else {
+            return await self.takeMessage(request)
         }
+        return await withTaskExecutorPreference(globalConcurrentExecutor) { await self.takeLargeMessage(request) }
+    }
+
+    /// Larger messages are read on another thread than that of the sockets.
+    private static let inlineBytes = 64 << 10
+
+    @concurrent private func takeLargeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
+        await self.takeMessage(request)
     }
 
     private func webhook(_ name: String, _ request: HTTPRequest) async -> HTTPAnswer {
         guard let webhook = self.settings?.webhooks.first(where: { $0.name == name }) else {
-            return self.refused(HTTPAnswer(404, "there is no webhook of this name\n"))
+            return self.refused(request, HTTPAnswer(404, "there is no webhook of this name\n"))
         }
         if let refusal = self.refusal(of: request, webhook.key) {
-            return self.refused(refusal)
+            return self.refused(request, refusal)
         }
         let identifier: String
         switch webhook.key {
@@ -154,18 +160,13 @@ struct ServiceDesk: Sendable {
             identifier = request.header("idempotency-key").map { Alert.keyMark + $0 } ?? self.nextIdentifier()
         }
         guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
-            return self.refused(HTTPAnswer(400, "an Idempotency-Key has at most 96 bytes\n"))
+            return self.refused(request, HTTPAnswer(400, "an Idempotency-Key has at most 96 bytes\n"))
         }
         do throws(AlertReader.Refusal) {
-            return await self.take([try AlertReader.webhook(name, request.body, identifier: identifier)])
+            return await self.take([try AlertReader.webhook(name, request.body, identifier: identifier)], of: request)
         } catch {
-            return self.refused(HTTPAnswer(400, error.message + "\n"))
+            return self.refused(request, HTTPAnswer(400, error.message + "\n"))
         }
-    }
-
-    private func refused(_ answer: HTTPAnswer) -> HTTPAnswer {
-        self.metrics.alerts(.refused)
-        return answer
     }
 
     private static let signatureHeader = "x-selfheal-signature"
@@ -209,65 +210,5 @@ struct ServiceDesk: Sendable {
     static func areSame(_ expected: String, _ given: String) -> Bool {
         let (left, right) = (ContentDigest(of: expected.utf8).bytes, ContentDigest(of: given.utf8).bytes)
         return zip(left, right).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
-    }
-
-    private func take(_ alerts: [Alert]) async -> HTTPAnswer {
-        let firing = alerts.filter(\.isFiring)
-        let wanted = firing.flatMap { alert in
-            self.runbooks.filter { $0.isConcerned(by: alert) }.map { (runbook: $0.plan.runbook, alert: alert) }
-        }
-        guard wanted.count <= AlertReader.alertLimit else {
-            return self.refused(HTTPAnswer(413, "that asks for \(wanted.count) runs; send less at once\n"))
-        }
-        guard self.pulse.admit(wanted.map(\.runbook)) else {
-            self.metrics.alerts(.refused, firing.count)
-            return HTTPAnswer(
-                503,
-                "\(WatchSettings.alertLimit) alerts wait already; send it again\n",
-                headers: [HTTPHeader("Retry-After", "5")]
-            )
-        }
-        let isHandedOver = Atomic(false)
-        do {
-            // The watch decides while the alerts are on their way to the disk, and the run that answers one gets there with it.
-            let taken =
-                try await wanted.isEmpty
-                ? []
-                : self.engine.take(wanted) { taken in
-                    isHandedOver.store(true, ordering: .relaxed)
-                    self.pulse.update { $0.arriving -= wanted.count - taken.count }
-                    if !taken.isEmpty {
-                        self.send(.alerted(taken, at: self.engine.clock.now))
-                    }
-                }
-            let over = try await self.engine.resolve(alerts.filter { !$0.isFiring }) { alert in
-                self.runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
-            }
-            let unwatched = self.count(firing, over, wanted.count, taken.count)
-            if !over.isEmpty {
-                self.send(.resolved(over, at: self.engine.clock.now))
-            }
-            let others = unwatched > 0 ? ", no runbook waits for: \(unwatched)" : ""
-            return HTTPAnswer(
-                200,
-                "taken: \(taken.count), known: \(wanted.count - taken.count), over: \(over.count)\(others)\n"
-            )
-        } catch {
-            if !isHandedOver.load(ordering: .relaxed) {
-                self.pulse.update { $0.arriving -= wanted.count }
-            }
-            self.metrics.alerts(.refused, alerts.count)
-            return HTTPAnswer(503, "it could not be written down: \(EngineError(describing: error).message)\n")
-        }
-    }
-
-    /// Says how many no runbook waits for.
-    private func count(_ firing: [Alert], _ over: [Alert], _ wanted: Int, _ taken: Int) -> Int {
-        let unwatched = firing.count { alert in !self.runbooks.contains { $0.isConcerned(by: alert) } }
-        self.metrics.alerts(.accepted, taken)
-        self.metrics.alerts(.repeated, wanted - taken)
-        self.metrics.alerts(.unwatched, unwatched)
-        self.metrics.alerts(.resolved, over.count)
-        return unwatched
     }
 }

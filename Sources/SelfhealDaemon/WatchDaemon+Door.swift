@@ -34,7 +34,7 @@ extension WatchDaemon {
         _ port: Int,
         _ desk: ServiceDesk
     ) async throws(HTTPServerError) -> HTTPServer {
-        try await HTTPServer.start(address: address, port: port) { await desk.answer($0) }
+        try await HTTPServer.start(address: address, port: port, hooks: desk.hooks) { await desk.answer($0) }
     }
 
     /// The first pause before the port is opened again, and the longest: each is twice the one before.

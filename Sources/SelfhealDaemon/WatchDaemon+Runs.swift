@@ -26,7 +26,7 @@ extension WatchDaemon {
             requesterMayApprove: configuration.requesterMayApprove
         )
         let isFounded = Atomic(false)
-        let observer = self.observer(of: run)
+        let observer = self.observer(of: run, name)
         do {
             let outcome = try await self.engine.begin(
                 binding,
@@ -45,7 +45,7 @@ extension WatchDaemon {
                 )
             }
             await self.ended(run, of: name, outcome)
-            await self.tellIfRefused(run, of: name, observer)
+            await self.reportFailure(of: run, name, observer)
         } catch  where !isFounded.load(ordering: .relaxed) {
             let reason = EngineError(describing: error).message
             self.log(
@@ -64,7 +64,7 @@ extension WatchDaemon {
     @discardableResult
     func drive(_ run: RunID, of runbook: String, for handed: HandedRun? = nil) async -> Result<RunOutcome, EngineError>
     {
-        let observer = self.observer(of: run)
+        let observer = self.observer(of: run, runbook)
         do {
             let outcome = try await self.engine.drive(
                 run,
@@ -74,7 +74,7 @@ extension WatchDaemon {
             )
             await self.ended(run, of: runbook, outcome)
             if handed == nil {
-                await self.tellIfRefused(run, of: runbook, observer)
+                await self.reportFailure(of: run, runbook, observer)
             }
             return .success(outcome)
         } catch {
@@ -84,21 +84,28 @@ extension WatchDaemon {
         }
     }
 
-    /// A run that did not begin has walked no step that tells anybody, and its alert is answered by it.
-    private func tellIfRefused(_ run: RunID, of runbook: String, _ observer: GateWatcher) async {
-        guard let reason = observer.refusal else {
+    /// Notifies `watch.channels` of an unattended run that did not begin, or that failed without notifying anyone.
+    private func reportFailure(of run: RunID, _ runbook: String, _ observer: GateWatcher) async {
+        let message: String
+        if let reason = observer.refusal {
+            message = "Run \(run) of '\(runbook)' did not begin, and nothing was done: \(reason)"
+        } else if let (outcome, reason) = observer.unreportedFailure {
+            let why = reason.isEmpty ? "" : ": \(reason)"
+            message = "Run \(run) of '\(runbook)' \(outcome.rawValue)\(why). For details: selfheal show \(run)"
+        } else {
             return
         }
-        let message = "Run \(run) of '\(runbook)' did not begin, and nothing was done: \(reason)"
         await self.tell(WatchNotice(severity: .critical, runbook: runbook, message: message))
     }
 
-    private func observer(of run: RunID) -> GateWatcher {
-        GateWatcher(
+    private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
+        self.metrics.expectRuns(of: runbook)
+        return GateWatcher(
             base: self.surroundings.observer(run),
             metrics: self.metrics,
             changed: self.waits(of: run),
-            doubted: { self.inbox.yield(.doubted(run)) }
+            doubted: { self.inbox.yield(.doubted(run)) },
+            delivered: { self.delivered($0, $1, in: run, of: runbook) }
         )
     }
 

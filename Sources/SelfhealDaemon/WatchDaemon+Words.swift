@@ -78,6 +78,11 @@ extension WatchDaemon {
             self.log(.info, "steady", "\(node) is steady again", [JSONMember("node", .string(node.text))])
         case .cleared(let run, let what):
             self.log(.info, "cleared", "what run \(run) was started for is over: \(what)", self.about(run.text))
+        case .withdrawn(let run, let reason):
+            self.log(.warning, "run_withdrawn", "run \(run) is cancelled: \(reason)", self.about(run.text))
+        case .expired(let alerts, let runbook, let text):
+            let fields = [JSONMember("runbook", .string(runbook)), JSONMember("count", .int(Int64(alerts.count)))]
+            self.log(.warning, "alert_expired", "\(runbook): \(text)", fields)
         case .frozen(let freeze): self.log(.warning, "frozen", freeze.text)
         case .thawed(let person): self.log(.warning, "unfrozen", "\(person) lifted the freeze")
         case .untold(let notice):

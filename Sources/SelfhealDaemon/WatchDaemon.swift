@@ -100,6 +100,8 @@ package struct WatchDaemon: Sendable {
         /// A person wants this run.
         case hand(HandedRun)
         case reload(SelfhealConfiguration, [Runbook])
+        /// A notice for the watch's channels, except for those that have just failed.
+        case report(WatchNotice, avoiding: [String])
     }
 
     /// Far above what can be under way: looks are bounded by the watch, runs by its limits.
@@ -113,6 +115,7 @@ package struct WatchDaemon: Sendable {
     let metrics: WatchMetrics
     let current: CurrentWatch
     let times = LookTimes()
+    let throttle = NoticeThrottle()
     let tray = LookTray()
     let answers = SharedAnswers()
     /// Runs that people asked for and that have not begun.
@@ -123,6 +126,7 @@ package struct WatchDaemon: Sendable {
         let inventory = engine.configuration.inventory
         let settings = engine.configuration.watch
         self.metrics = WatchMetrics(inventory: inventory)
+        self.metrics.expect(runbooks.map(\.plan), in: inventory, channels: engine.configuration.channels.map(\.name))
         self.current = CurrentWatch(runbooks, inventory, settings)
         self.surroundings = surroundings
         (self.inputs, self.inbox) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.inboxLimit))
@@ -214,6 +218,7 @@ package struct WatchDaemon: Sendable {
                         self.follow(effect, eyes, &work)
                     }
                     alarm.set(machine.wakeAt)
+                case .report(let notice, let failed): work.addTask { await self.send(notice, avoiding: failed) }
                 case .doubted(let run): work.addTask { await self.tellOfDoubts(of: run) }
                 case .admit(let run, let asker): asker.resume(returning: machine.admit(run))
                 case .why(let runbook, let asker): asker.resume(returning: self.explain(machine, runbook))
@@ -237,6 +242,8 @@ package struct WatchDaemon: Sendable {
                 metrics: self.metrics,
                 pulse: self.pulse,
                 send: { [inbox = self.inbox] in inbox.yield(.event($0)) },
+                log: { self.log(.error, $0, $1, $2) },
+                report: { self.report($0, on: $1) },
                 nextIdentifier: { [surroundings = self.surroundings] in surroundings.nextRun().text }
             )
         }
@@ -321,6 +328,11 @@ package struct WatchDaemon: Sendable {
         self.surroundings.source?.adopted(configuration)
         self.current.change(runbooks, configuration.inventory, configuration.watch)
         self.metrics.watch(configuration.inventory)
+        self.metrics.expect(
+            runbooks.map(\.plan),
+            in: configuration.inventory,
+            channels: configuration.channels.map(\.name)
+        )
         self.times.keep(configuration.inventory)
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
         self.log(.warning, "configuration", "the configuration was read again; runbooks that may start: \(names)")
@@ -394,13 +406,16 @@ package struct WatchDaemon: Sendable {
                 reading.arriving += wishes.count
             }
             work.addTask { await self.accept(wishes) }
-        case .answer(let alerts, let text): work.addTask { await self.answer(alerts, text) }
+        case .answer(let alerts, let text): work.addTask { await self.answer { try await $0.answer(alerts, text) } }
         case .tell(let notice): work.addTask { await self.tell(notice) }
         case .note(let note):
             self.log(note)
             self.metrics.noted(note)
-            if case .cleared(let run, let what) = note {
-                work.addTask { _ = await self.engine.tellCleared(run, what: what) }
+            switch note {
+            case .cleared(let run, let what): work.addTask { _ = await self.engine.tellCleared(run, what: what) }
+            case .withdrawn(let run, let reason): work.addTask { await self.withdraw(run, because: reason) }
+            case .expired(let alerts, _, _): work.addTask { await self.answer { try await $0.expire(alerts) } }
+            default: break
             }
         case .decided(let decision):
             let level: LogEntry.Level = decision.kind == .quiet || decision.kind == .holding ? .info : .warning
@@ -426,9 +441,9 @@ package struct WatchDaemon: Sendable {
     }
 
     /// What is not written down is looked at again by the next daemon, which comes to the same answer.
-    private func answer(_ alerts: [Int64], _ text: String) async {
+    private func answer(by write: (Engine) async throws -> Void) async {
         do {
-            try await self.engine.answer(alerts, text)
+            try await write(self.engine)
         } catch {
             self.log(
                 .error,
@@ -438,8 +453,26 @@ package struct WatchDaemon: Sendable {
         }
     }
 
-    func tell(_ notice: WatchNotice) async {
+    /// If the cancellation fails, the watch still refuses every approval of the run.
+    private func withdraw(_ run: RunID, because reason: String) async {
+        do {
+            try await self.engine.withdraw(run, because: reason)
+        } catch {
+            self.log(
+                .error,
+                "store",
+                "run \(run) was not cancelled: \(EngineError(describing: error))",
+                self.about(run.text)
+            )
+        }
+    }
+
+    func log(_ notice: WatchNotice) {
         self.log(.warning, "notice", notice.message, notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? [])
+    }
+
+    func tell(_ notice: WatchNotice) async {
+        self.log(notice)
         await self.deliver(notice)
     }
 
@@ -447,13 +480,8 @@ package struct WatchDaemon: Sendable {
     private func deliver(_ notice: WatchNotice) async {
         self.metrics.told()
         let channels = self.engine.configuration.watch.channels
-        for delivery in await self.engine.announce(notice, on: channels) {
-            self.log(
-                .error,
-                "notice_failed",
-                "'\(delivery.channel)' could not be told: \(delivery.failure ?? "")",
-                [JSONMember("channel", .string(delivery.channel))]
-            )
-        }
+        let failures = await self.engine.announce(notice, on: channels)
+        self.record(failures)
+        self.report(failures, of: "A notice of the daemon", on: "daemon", runbook: notice.runbook)
     }
 }

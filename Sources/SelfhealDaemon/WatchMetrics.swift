@@ -57,6 +57,7 @@ package final class WatchMetrics: Sendable {
         var runs: [String: [String: Int]] = [:]
         var alerts: [AlertResult: Int] = [:]
         var notices = 0
+        var failedDeliveries: [String: Int] = [:]
         var closings = 0
         var flapping: Set<String> = []
     }
@@ -70,6 +71,10 @@ package final class WatchMetrics: Sendable {
         case resolved
         /// Not taken: wrong, unsigned, or too many.
         case refused
+        /// Left out of a message by its sender.
+        case truncated
+        /// Accepted, and then not repeated while it waited.
+        case expired
     }
 
     private let state = Mutex(State())
@@ -100,7 +105,41 @@ package final class WatchMetrics: Sendable {
         }
     }
 
+    /// Starts the counters of these runbooks and channels at 0, so that `increase()` sees their first event.
+    func expect(_ plans: [Plan], in inventory: Inventory, channels: [String]) {
+        for plan in plans {
+            self.expectRuns(of: plan.runbook)
+        }
+        let effects = Set(plans.flatMap(\.states).compactMap { $0.state.action.acting?.effect }).filter(
+            \.changesTheWorld
+        )
+        self.state.withLock { state in
+            for effect in effects {
+                for node in inventory.nodes.map(\.name.text) + ["engine"] {
+                    let key = Recovery(node: node, action: effect.rawValue)
+                    state.attempts[key, default: 0] += 0
+                    state.successes[key, default: 0] += 0
+                }
+            }
+            for channel in channels {
+                state.failedDeliveries[channel, default: 0] += 0
+            }
+        }
+    }
+
+    func expectRuns(of runbook: String) {
+        self.state.withLock { state in
+            for outcome in RunOutcome.allCases.map(\.rawValue) + ["stopped"] {
+                state.runs[runbook, default: [:]][outcome, default: 0] += 0
+            }
+        }
+    }
+
     // MARK: Counting
+
+    func deliveryFailed(on channel: String) {
+        self.state.withLock { $0.failedDeliveries[channel, default: 0] += 1 }
+    }
 
     func looked(at node: NodeName, by monitor: String, for seconds: Double) {
         let key = Monitor(node: node.text, name: monitor)
@@ -117,7 +156,9 @@ package final class WatchMetrics: Sendable {
 
     func attempted(_ effect: EffectClass, on node: NodeName?) {
         self.state.withLock {
-            $0.attempts[Recovery(node: node?.text ?? "engine", action: effect.rawValue), default: 0] += 1
+            let key = Recovery(node: node?.text ?? "engine", action: effect.rawValue)
+            $0.attempts[key, default: 0] += 1
+            $0.successes[key, default: 0] += 0
         }
     }
 
@@ -140,6 +181,7 @@ package final class WatchMetrics: Sendable {
             switch note {
             case .flapping(let node, _): state.flapping.insert(node.text)
             case .steady(let node): state.flapping.remove(node.text)
+            case .expired(let alerts, _, _): state.alerts[.expired, default: 0] += alerts.count
             default: break
             }
         }
@@ -241,6 +283,14 @@ package final class WatchMetrics: Sendable {
             "Messages to people about what the watch decides.",
             Double(state.notices)
         )
+        page.begin(
+            "selfheal_notice_failures_total",
+            "counter",
+            "Notices that did not reach every recipient of a channel."
+        )
+        for (channel, count) in state.failedDeliveries.sorted(by: { $0.key < $1.key }) {
+            page.sample("selfheal_notice_failures_total", [("channel", channel)], Double(count))
+        }
         page.one(
             "selfheal_listener_closings_total",
             "counter",

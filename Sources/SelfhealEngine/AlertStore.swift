@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterWatch
+import RunCore
 package import RunJournal
 package import RunPlan
 package import RunVocabulary
@@ -19,16 +20,7 @@ extension Engine {
         beforeFlush: (@Sendable ([AcceptedAlert]) -> Void)? = nil
     ) async throws -> [AcceptedAlert] {
         let now = self.clock.now
-        let rows = alerts.map { runbook, alert in
-            AlertRow(
-                runbook: runbook,
-                subject: alert.subject,
-                began: alert.began,
-                at: now.milliseconds,
-                body: alert.stored.text,
-                delivery: alert.delivery
-            )
-        }
+        let rows = alerts.map { $0.alert.row(for: $0.runbook, at: now) }
         let accepted = { @Sendable (numbers: [Int64?]) -> [AcceptedAlert] in
             zip(numbers, alerts).compactMap { number, wanted in
                 number.map { AcceptedAlert(number: $0, runbook: wanted.runbook, alert: wanted.alert, at: now) }
@@ -38,6 +30,24 @@ extension Engine {
             return accepted(try await self.store.takeAlerts(rows))
         }
         return accepted(try await self.store.takeAlerts(rows) { beforeFlush(accepted($0)) })
+    }
+
+    /// Says for each alert whether it was accepted before for its runbook.
+    package func hasAccepted(_ alerts: [(runbook: String, alert: Alert)]) async throws -> [Bool] {
+        let now = self.clock.now
+        return try await self.store.hasAlerts(alerts.map { $0.alert.row(for: $0.runbook, at: now) })
+    }
+
+    package func expire(_ alerts: [Int64]) async throws {
+        try await self.store.expireAlerts(alerts)
+    }
+
+    /// Cancels a run that still waits for approval to start.
+    package func withdraw(_ run: RunID, because reason: String) async throws {
+        let target = self.reach(run)
+        if try await target.machine().isAskedWhetherToBegin {
+            _ = try await target.submit { .cancelRequested(by: Self.watchName, because: reason, at: $0) }
+        }
     }
 
     /// Nothing is begun for these alerts yet, and nobody need wait for it.
@@ -76,12 +86,16 @@ extension Engine {
     }
 
     /// What the alerts were about that runs answer, by the run: the alert itself, and what these plans make of it.
-    func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, concern: String?)] {
-        try await self.store.alertsOfRuns().mapValues { row in
-            guard let alert = Alert(stored: row), let plan = plans.first(where: { $0.runbook == row.runbook }) else {
-                return (row.subject, nil)
+    func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, began: String, concern: String?)] {
+        let inventory = self.configuration.inventory
+        let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
+        return try await self.store.alertsOfRuns().mapValues { row in
+            guard let alert = Alert(stored: row), let index = plans.firstIndex(where: { $0.runbook == row.runbook }),
+                let trigger = plans[index].alerts?.first(where: alert.fits)
+            else {
+                return (row.subject, row.began, nil)
             }
-            return (row.subject, plan.alerts?.first(where: alert.fits).flatMap { alert.concern(for: $0, of: plan) })
+            return (row.subject, row.began, alert.concern(for: trigger, of: plans[index], nodes: nodes[index]))
         }
     }
 
@@ -102,7 +116,10 @@ extension Engine {
             let known = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert).map(row) : []
             var delivery = alert.kind == .webhook ? row("-") : nil
             delivery?.delivery = alert.name
-            return AlertEnd(subject: alert.subject, known: known, delivery: delivery) { alert.ends(whatBegan: $0) }
+            let reopens = alert.kind == .alert && alert.began.isEmpty ? runbooks(alert) : []
+            return AlertEnd(subject: alert.subject, known: known, delivery: delivery, reopens: reopens) {
+                alert.ends(whatBegan: $0)
+            }
         }
         let areNew = try await self.store.resolveAlerts(ends, "over before anything was begun for it")
         return zip(alerts, areNew).filter(\.1).map(\.0)
@@ -142,15 +159,34 @@ extension AcceptedAlert {
             alert: alert,
             at: Instant(milliseconds: stored.row.at)
         )
+        let body = try? JSON(parsing: stored.row.body)
+        self.lastSeen = Instant(milliseconds: body?["last_seen"]?.intValue ?? stored.row.at)
+        self.alert.validFor = body?["valid_for"]?.intValue.map { Milliseconds($0) }
     }
 }
 
 extension Alert {
-    fileprivate var stored: JSON {
-        .object([
+    fileprivate func row(for runbook: String, at moment: Instant) -> AlertRow {
+        var body = [
             JSONMember("kind", .string(self.kind.rawValue)), JSONMember("name", .string(self.name)),
             JSONMember("labels", .object(self.labels.map { JSONMember($0.name, .string($0.value)) })),
-        ])
+        ]
+        if self.kind == .alert {
+            body.append(JSONMember("last_seen", .int(moment.milliseconds)))
+        }
+        if let validFor = self.validFor {
+            body.append(JSONMember("valid_for", .int(validFor.count)))
+        }
+        var row = AlertRow(
+            runbook: runbook,
+            subject: self.subject,
+            began: self.began,
+            at: moment.milliseconds,
+            body: JSON.object(body).text,
+            delivery: self.delivery
+        )
+        row.isRepeated = self.kind == .alert
+        return row
     }
 
     fileprivate init?(stored row: AlertRow) {

@@ -64,6 +64,11 @@ extension Engine {
         self.store.fault?.message
     }
 
+    /// Checkpoints the store and calls `completion` with the failure, if any; nothing is written while it runs.
+    package func checkpoint(then completion: @escaping @Sendable (_ failure: String?) -> Void) {
+        self.store.checkpoint { completion($0?.message) }
+    }
+
     /// Gets ready to start commands on this machine, so that the first does not wait for it; what goes wrong is said when one is started.
     package func prepareLocalCommands() async {
         self.supervisor.prepare()

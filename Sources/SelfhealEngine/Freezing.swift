@@ -131,6 +131,7 @@ extension Engine {
                 run.person = summary.requestedBy == Self.watchName.text ? nil : PersonName(summary.requestedBy)
                 run.subject = alerts[summary.id]?.concern
                 run.alert = alerts[summary.id]?.subject
+                run.alertBegan = alerts[summary.id]?.began ?? ""
                 run.isForCondition = run.person == nil && alerts[summary.id] == nil
                 let given = (try? JSON(parsing: summary.parameters)) ?? .null
                 if run.isForCondition {
@@ -145,7 +146,8 @@ extension Engine {
                 run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
                 return run
             }
-        for index in runs.indices where runs[index].isWaiting && !runs[index].locks.isEmpty {
+        for index in runs.indices
+        where runs[index].isWaiting && (!runs[index].locks.isEmpty || runs[index].alert != nil) {
             // One that cannot be read is complained about where it is driven.
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
             runs[index].isAsked = machine?.isAskedWhetherToBegin ?? false
@@ -224,7 +226,7 @@ extension Engine {
 
     /// Tells people something that is about no run.
     ///
-    /// - Returns: the channels that could not be reached, with their reasons.
+    /// - Returns: the channels that did not reach every recipient, with their reasons.
     package func announce(_ notice: WatchNotice, on channels: [String]) async -> [Delivery] {
         let moment = self.clock.now
         return await self.messenger.announce(
@@ -238,7 +240,7 @@ extension Engine {
             ),
             on: channels,
             at: moment
-        ).filter { $0.failure != nil }
+        ).filter { $0.problem != nil }
     }
 
     /// From now on, who asks why or for a run gets their answer there, and whoever freezes or unfreezes is heard at once.

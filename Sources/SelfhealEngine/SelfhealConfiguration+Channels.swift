@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CurlTransfer
-import Notifications
+package import Notifications
 import RunVocabulary
-import SelfhealConfiguration
+package import SelfhealConfiguration
 import WorldAdapters
 
 extension SelfhealConfiguration {
@@ -21,6 +21,42 @@ extension SelfhealConfiguration {
             throw EngineError(problems.joined(separator: "\n"))
         }
     }
+
+    /// Tests each channel without sending a message; a channel whose settings are invalid fails.
+    package func checkChannels(timeout: Duration) async -> [String: ChannelCheck] {
+        let transfer = CurlTransfer()
+        var valid: [String: ChannelConfiguration] = [:]
+        for channel in self.channels {
+            valid[channel.name] = ChannelConfiguration(channel.kind)
+        }
+        var checks: [String: ChannelCheck] = [:]
+        while !valid.isEmpty {
+            do {
+                let directory = try ChannelDirectory(valid, transfer: transfer) { SystemWallClock().now.milliseconds }
+                checks.merge(await directory.check(timeout: timeout)) { $1 }
+                valid = [:]
+            } catch {
+                for problem in error.problems {
+                    (checks[problem.channel], valid[problem.channel]) = (.failed(problem.message), nil)
+                }
+            }
+        }
+        await transfer.shutdown()
+        return checks
+    }
+}
+
+extension ChannelConfiguration.Webhook {
+    fileprivate init(_ webhook: Channel.Webhook) {
+        self.init(
+            url: webhook.url,
+            headers: webhook.headers.map { ($0.name, $0.value) },
+            signingKey: webhook.signingKey,
+            trustedAuthorities: webhook.trustedAuthorities,
+            credentials: webhook.credentials.map { MailEnvelope.Credentials(user: $0.user, password: $0.password) },
+            proxy: webhook.proxy
+        )
+    }
 }
 
 extension ChannelConfiguration {
@@ -36,19 +72,13 @@ extension ChannelConfiguration {
                     },
                     from: mail.from,
                     to: mail.to,
-                    trustedAuthorities: mail.trustedAuthorities
+                    trustedAuthorities: mail.trustedAuthorities,
+                    hello: mail.hello,
+                    proxy: mail.proxy
                 )
             )
-        case .webhook(let webhook):
-            self = .webhook(
-                Webhook(
-                    url: webhook.url,
-                    headers: webhook.headers.map { ($0.name, $0.value) },
-                    signingKey: webhook.signingKey,
-                    trustedAuthorities: webhook.trustedAuthorities
-                )
-            )
-        case .slack(let url): self = .slack(Slack(url: url))
+        case .webhook(let webhook): self = .webhook(Webhook(webhook))
+        case .slack(let webhook): self = .slack(Webhook(webhook))
         case .file(let path): self = .file(path: path.absolutePath)
         case .console: self = .file(path: "/dev/stderr")
         }

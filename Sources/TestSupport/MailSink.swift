@@ -20,6 +20,8 @@ package final class MailSink {
         /// Whether the connection was encrypted, and who logged in.
         package var tls: Bool
         package var login: String?
+        /// The name that the client sent with EHLO.
+        package var hello: String
         /// What the parser complained about.
         package var defects: [String]
 
@@ -100,6 +102,7 @@ package final class MailSink {
     }
 
     // Takes certificate, key, password and "implicit"; refuses recipients called "nobody", and everything from "spammer".
+    // Defers recipients called "grey" once, and those called "full" always.
     private static let program = """
         import asyncio, email, email.policy, json, os, ssl, sys, threading, warnings
         warnings.simplefilter("ignore")
@@ -107,6 +110,8 @@ package final class MailSink {
         certificate, key, password, implicit = sys.argv[1:5]
 
         class Handler:
+            seen = set()
+
             async def handle_MAIL(self, server, session, envelope, address, options):
                 if address.startswith("spammer"):
                     return "550 5.7.1 not from you"
@@ -118,6 +123,9 @@ package final class MailSink {
             async def handle_RCPT(self, server, session, envelope, address, options):
                 if address.startswith("nobody"):
                     return "550 5.1.1 no such mailbox"
+                if address.startswith("full") or address.startswith("grey") and address not in self.seen:
+                    self.seen.add(address)
+                    return "450 4.2.0 try again later"
                 envelope.rcpt_tos.append(address)
                 return "250 OK"
 
@@ -129,6 +137,7 @@ package final class MailSink {
                     "headers": [[name, str(value)] for name, value in mail.items()],
                     "body": mail.get_content() if mail.get_content_type() == "text/plain" else "",
                     "tls": server.transport.get_extra_info("sslcontext") is not None, "login": session.auth_data,
+                    "hello": session.host_name,
                     "defects": [type(d).__name__ for d in mail.defects],
                 }), flush=True)
                 return "250 2.0.0 kept as number one"
@@ -148,7 +157,7 @@ package final class MailSink {
                 Handler(), hostname="sink", loop=loop, tls_context=None if implicit else context,
                 require_starttls=bool(certificate and not implicit),
                 authenticator=authenticate if password else None, auth_required=bool(password),
-                auth_require_tls=bool(certificate and not implicit)), "127.0.0.1", 0, ssl=context if implicit else None)
+                auth_require_tls=not password or bool(certificate and not implicit)), "127.0.0.1", 0, ssl=context if implicit else None)
             print(server.sockets[0].getsockname()[1], flush=True)
             await asyncio.Event().wait()
 

@@ -67,7 +67,7 @@ package struct ChannelMessenger: Messenger {
     private func deliver(_ message: Notifications.Notice, to channels: [String]) async -> [Delivery] {
         await self.service.deliver(message, to: channels).map { report in
             switch report.outcome {
-            case .delivered: Delivery(channel: report.channel, failure: nil)
+            case .delivered: Delivery(channel: report.channel, failure: nil, warning: report.remark)
             case .failed(let reason): Delivery(channel: report.channel, failure: reason)
             case .unknownChannel:
                 Delivery(channel: report.channel, failure: "the configuration has no channel of that name")

@@ -101,6 +101,7 @@ import Testing
         var watching = Self.watching(try Self.plan()) { settings in
             settings.concurrentRuns = 100
             settings.limit = 5
+            settings.alertExpiry = .minutes(120)
         }
         let alerts = (1...2_000).map { Self.accepted(Int64($0), Self.alert("k\($0)")) }
         watching.send(.alerted(alerts, at: watching.now))
@@ -185,48 +186,6 @@ import Testing
     }
 
     // MARK: Reading
-
-    private static func message(_ alerts: String, version: String = "4") -> [UInt8] {
-        Array(#"{"version":"\#(version)","status":"firing","alerts":[\#(alerts)]}"#.utf8)
-    }
-
-    @Test func `Alertmanager's message is read, firing and resolved`() throws {
-        let one = #"{"status":"firing","labels":{"alertname":"Down","a":"b"},"startsAt":"2026-01-01T00:00:00Z"}"#
-        let two = #"{"status":"resolved","labels":{"alertname":"Down","a":"b"},"startsAt":"2026-01-01T00:00:00Z"}"#
-        let alerts = try AlertReader.alertmanager(Self.message("\(one),\(two)"))
-        #expect(alerts.map(\.isFiring) == [true, false])
-        #expect(alerts[0].subject == alerts[1].subject)
-        #expect(alerts[0].label("a") == "b")
-        #expect(alerts[0].began == "2026-01-01T00:00:00Z")
-    }
-
-    @Test(arguments: [
-        ("", "not JSON"), ("[]", "not an object"), (#"{"version":"3","alerts":[]}"#, "version 4"),
-        (#"{"version":"4"}"#, "'alerts' is not there"), (#"{"version":"4","alerts":[{}]}"#, "alerts[0]: 'status'"),
-        (#"{"version":"4","alerts":[{"status":"firing","labels":{}}]}"#, "no label 'alertname'"),
-        (#"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":1}}]}"#, "is no string"),
-        (#"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":"A","b":"\u0000"}}]}"#, "zero byte"),
-    ])
-    func `what is no such message is refused in words`(text: String, words: String) {
-        let refusal = #expect(throws: AlertReader.Refusal.self) { try AlertReader.alertmanager(Array(text.utf8)) }
-        #expect(refusal?.message.contains(words) == true, "\(refusal?.message ?? "")")
-    }
-
-    @Test func `what is deep, long or much costs little`() {
-        let deep = String(repeating: "[", count: 100_000)
-        let many = Array(repeating: #"{"status":"firing","labels":{"alertname":"A"}}"#, count: 1_001).joined(
-            separator: ","
-        )
-        let wide = (0..<70).map { #""l\#($0)":"v""# }.joined(separator: ",")
-        let long = String(repeating: "x", count: 5_000)
-        for text in [
-            deep, #"{"version":"4","alerts":[\#(many)]}"#,
-            #"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":"A",\#(wide)}}]}"#,
-            #"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":"\#(long)"}}]}"#,
-        ] {
-            #expect(throws: AlertReader.Refusal.self) { try AlertReader.alertmanager(Array(text.utf8)) }
-        }
-    }
 
     @Test func `a webhook's texts, numbers and truth values are labels`() throws {
         let body = #"{"service":"shop","count":3,"late":true,"more":{"a":1},"status":"firing"}"#

@@ -38,7 +38,10 @@ import Testing
     @Test func `an alert whose runbook finds its lock taken stays in line until it is free, and people hear of it`()
         throws
     {
-        var watching = Watching([try Self.answering("first"), try Self.answering("second")])
+        var watching = Watching(
+            [try Self.answering("first"), try Self.answering("second")],
+            settings: Watching.settings { $0.alertExpiry = .minutes(120) }
+        )
         watching.send(.alerted([Self.alert(1, for: "first"), Self.alert(2, for: "second")], at: watching.now))
         #expect(watching.launches.map(\.plan.runbook) == ["first"])
         #expect(watching.machine.waitingAlerts == 1)

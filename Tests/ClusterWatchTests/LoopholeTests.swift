@@ -45,7 +45,10 @@ import Testing
     }
 
     @Test func `three failures in a row hold the next node back, and lose nothing`() throws {
-        var watching = Watching([try Self.plan()], settings: Watching.settings { $0.concurrentRuns = 1 })
+        var watching = Watching(
+            [try Self.plan()],
+            settings: Watching.settings { ($0.concurrentRuns, $0.alertExpiry) = (1, .minutes(120)) }
+        )
         watching.send(.alerted((1...4).map { Self.alert($0) }, at: watching.now))
         for run in 1...3 {
             watching.end(run, .failed)
@@ -88,7 +91,9 @@ import Testing
             {"version": "4", "alerts": [{"status": "resolved", "labels": {"alertname": "Down", "instance": "n1", "job": "a"},
              "startsAt": "2026-01-01T09:00:00Z", "endsAt": "2026-01-01T\(end):00Z"}]}
             """
-        watching.send(.resolved(try AlertReader.alertmanager(Array(body.utf8)), at: watching.now))
+        watching.send(
+            .resolved(try AlertReader.alertmanager(Array(body.utf8), at: watching.now).alerts, at: watching.now)
+        )
         #expect(watching.machine.waitingAlerts == left)
     }
 

@@ -50,7 +50,13 @@ import Testing
     @Test func `a channel without its variable is a problem with its name`() {
         let channel = ChannelFacts(name: "pager", kind: "webhook", missing: ["PAGER_URL"])
         #expect(channel.finding.grade == .wrong && channel.finding.says.contains("'PAGER_URL'"))
-        #expect(ChannelFacts(name: "pager", kind: "webhook").finding.grade == .fine)
+        #expect(ChannelFacts(name: "pager", kind: "webhook").finding.grade == .unknown)
+        let refused = Finding("pager", .wrong, "refused the connection")
+        #expect(
+            Examination(libraries: [], channels: [.init(name: "pager", kind: "slack", check: refused)]).problems == [
+                refused
+            ]
+        )
     }
 
     @Test func `only what is wrong counts as a problem`() {

@@ -125,7 +125,9 @@ import Testing
                 with: transfer
             )
             #expect(report.isDelivered)
-            #expect(report.remark == "the server took it, but not for nobody@example.org (550 5.1.1 no such mailbox)")
+            #expect(
+                report.remark == "delivered in part: the server refused nobody@example.org (550 5.1.1 no such mailbox)"
+            )
         }
     }
 

@@ -77,8 +77,11 @@ final class ListedChannel: Channel {
     private let state: Mutex<State>
     private let beforeAnswer: @Sendable () async -> Void
 
-    init(_ answers: [Answer], beforeAnswer: @escaping @Sendable () async -> Void = {}) {
+    let interval: Duration
+
+    init(_ answers: [Answer], interval: Duration = .zero, beforeAnswer: @escaping @Sendable () async -> Void = {}) {
         self.state = Mutex(State(answers: answers))
+        self.interval = interval
         self.beforeAnswer = beforeAnswer
     }
 
@@ -92,6 +95,8 @@ final class ListedChannel: Channel {
         await self.beforeAnswer()
         return try answer.get()
     }
+
+    func check(timeout: Duration) async -> ChannelCheck { .undetermined("a listed channel has no receiver") }
 }
 
 /// Lends a libcurl driver and a folder, and takes both back.

@@ -45,16 +45,40 @@ import Testing
         #expect(reports.map(\.mayHaveArrived) == [true])
     }
 
-    @Test func `a receiver that asks for more time than there is gets no second attempt`() async {
+    static func limited(_ seconds: Int?) -> ListedChannel.Answer {
+        .failure(
+            ChannelFailure(
+                message: "slow down",
+                isRetriable: true,
+                retryAfter: seconds.map { .seconds($0) },
+                isRateLimit: true
+            )
+        )
+    }
+
+    @Test func `rate limits are waited out and use up no attempts`() async {
         let clock = ImmediateClock()
-        let patient = ChannelFailure(message: "slow down", isRetriable: true, retryAfter: .seconds(5))
-        let endless = ChannelFailure(message: "slow down", isRetriable: true, retryAfter: .seconds(60))
-        let channel = ListedChannel([.failure(patient), .failure(endless), .success(nil)])
+        let channel = ListedChannel([Self.limited(30), Self.limited(60), Self.limited(nil), Self.limited(26)])
         let reports = await Self.service(["a": channel], clock).deliver(.sample(), to: ["a"])
-        #expect(reports.map(\.attempts) == [2])
+        #expect(reports.map(\.outcome) == [.delivered])
+        #expect(clock.sleeps == [.seconds(30), .seconds(60), .seconds(4), .seconds(26)])
+        #expect(channel.timeouts.last == .seconds(10))
+    }
+
+    @Test func `a rate limit beyond the longest wait fails at once and holds back no later notice`() async {
+        let clock = ImmediateClock()
+        let service = Self.service(["a": ListedChannel([Self.limited(5), Self.limited(116)])], clock)
+        let failure = "slow down; the rate limit lasts longer than the 120.0 seconds that a notice waits"
+        #expect(await service.deliver(.sample(), to: ["a"]).map(\.outcome) == [.failed(failure)])
+        #expect(await service.deliver(.sample(), to: ["a"]).map(\.outcome) == [.delivered])
         #expect(clock.sleeps == [.seconds(5)])
-        guard case .failed(let message)? = reports.first?.outcome else { return #expect(Bool(false)) }
-        #expect(message.hasPrefix("slow down; another attempt would exceed"))
+    }
+
+    @Test func `messages keep the interval of their channel`() async {
+        let clock = ImmediateClock()
+        let service = Self.service(["a": ListedChannel([], interval: .seconds(1))], clock)
+        for _ in 0..<3 { _ = await service.deliver(.sample(), to: ["a"]) }
+        #expect(clock.sleeps == [.seconds(1), .seconds(1)])
     }
 
     @Test func `an attempt gets no more time than the budget has left`() async {

@@ -66,14 +66,14 @@ import Testing
         Mutant(
             name: "it may take a day",
             runbook: zookeeper,
-            old: "deadline: 89m",
+            old: "deadline: 87m",
             new: "deadline: 24h",
             breaks: "every path ends within 1h30m"
         ),
         Mutant(
             name: "no deadline at all",
             runbook: zookeeper,
-            old: "deadline: 89m\n",
+            old: "deadline: 87m\n",
             new: "",
             breaks: "every path ends within 1h30m"
         ),

@@ -17,6 +17,25 @@ import Testing
         self.channel("kind: smtp, from: a@example.com, to: [b@example.com], \(text)", environment: environment)
     }
 
+    @Test func `Slack takes credentials, headers, a CA and a proxy`() throws {
+        let keys =
+            "username: u, password: '${P}', headers: { X-Team: a }, ca_file: ca.pem, proxy: 'http://u:${P}@p:3128'"
+        let loaded = Self.channel("kind: slack, url: 'https://h/${P}', \(keys)")
+        #expect(loaded.diagnostics == [])
+        let slack =
+            if case .slack(let slack)? = loaded.configuration?.channels.first?.kind { slack } else {
+                Channel.Webhook?.none
+            }
+        #expect(slack?.credentials?.user == "u" && slack?.headers.map(\.name) == ["X-Team"])
+        #expect(slack?.trustedAuthorities == "/etc/selfheal/ca.pem")
+        #expect(slack?.proxy?.reveal() == "http://u:hunter2@p:3128")
+    }
+
+    @Test func `a proxy that is no URL is refused without showing it`() {
+        let diagnostics = Self.channel("kind: webhook, url: 'https://h/', proxy: 'u:${P}@p:3128'").diagnostics
+        #expect(diagnostics.map(\.message) == ["the proxy of channel 'oncall' is not a URL"])
+    }
+
     @Test func `every kind of channel loads`() throws {
         let loaded = Loaded.withCluster(
             """
@@ -57,7 +76,8 @@ import Testing
         #expect(hook.headers.map(\.name) == ["Authorization", "X-Team"])
         #expect(hook.headers[0].value.reveal() == "Bearer hunter2")
         #expect(hook.signingKey?.reveal() == "hunter2")
-        #expect(channels[2].kind == .slack(url: Secret("https://chat.example.com/hunter2")))
+        let slack = if case .slack(let slack) = channels[2].kind { slack.url.reveal() } else { "" }
+        #expect(slack == "https://chat.example.com/hunter2")
         #expect(channels[3].kind == .file(path: "/etc/selfheal/notices.jsonl"))
         #expect(channels[4].kind == .console)
     }

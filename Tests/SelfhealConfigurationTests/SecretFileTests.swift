@@ -27,7 +27,10 @@ import Testing
     func `the first line of the file is the secret, and no secret in the file`(secret: String) {
         let loaded = Self.load(secret)
         #expect(loaded.diagnostics == [])
-        #expect(loaded.configuration?.channels.map(\.kind) == [.slack(url: Secret("https://h/x"))])
+        let urls = loaded.configuration?.channels.map {
+            if case .slack(let slack) = $0.kind { slack.url.reveal() } else { "" }
+        }
+        #expect(urls == ["https://h/x"])
         #expect(loaded.result.sought == ["selfheal.yaml", "/etc/selfheal/secrets/chat"])
     }
 

@@ -65,6 +65,10 @@ final class Service: Sendable {
         let text = """
             people: \(people ? "[{ name: ada, roles: [sre] }]" : "[]")
             cluster: { name: test, kafka_brokers: [{ name: k1, host: 127.0.0.1, port: 1 }] }
+            notifications:
+              channels:
+                record: { kind: file, path: notices.jsonl }
+                broken: { kind: file, path: absent/notices.jsonl }
             store: { folder: "\(folder)/store" }
             monitoring: { interval: 1s, timeout: 500ms }
             watch:
@@ -94,7 +98,8 @@ final class Service: Sendable {
     static func runbook(
         _ folder: String,
         named name: String = "write_down",
-        triggers: String? = nil
+        triggers: String? = nil,
+        body: String? = nil
     ) throws -> WatchDaemon.Runbook {
         let alerts = """
               - alert: Down
@@ -107,12 +112,7 @@ final class Service: Sendable {
                 parameters: { event: event_id }
                 cooldown: 0s
             """
-        let text = """
-            runbook: \(name)
-            parameters:
-              event: { type: string, default: none }
-            triggers:
-            \(triggers.map { "  \($0)" } ?? alerts)
+        let writing = """
             autonomy: automatic
             steps:
               - id: write
@@ -123,6 +123,14 @@ final class Service: Sendable {
                   effect: changes
                 timeout: 1m
             """
+        let text = """
+            runbook: \(name)
+            parameters:
+              event: { type: string, default: none }
+            triggers:
+            \(triggers.map { "  \($0)" } ?? alerts)
+            \(body ?? writing)
+            """
         let plan = try PlanFixture.plan(text)
         return WatchDaemon.Runbook(plan: plan, parameters: ["event": .string("none")], source: text)
     }
@@ -132,7 +140,13 @@ final class Service: Sendable {
         return text.split(separator: "\n").map(String.init).sorted()
     }
 
-    init(_ folder: String, watch: String = "", triggers: String? = nil, people: Bool = false) async throws {
+    init(
+        _ folder: String,
+        watch: String = "",
+        triggers: String? = nil,
+        people: Bool = false,
+        body: String? = nil
+    ) async throws {
         let engine = try Engine.open(try Self.configuration(folder, watch: watch, people: people))
         let journal = Journal()
         let next = Next()
@@ -140,7 +154,7 @@ final class Service: Sendable {
         let life = UUID().uuidString.prefix(6).lowercased()
         let daemon = WatchDaemon(
             engine: engine,
-            runbooks: [try Self.runbook(folder, triggers: triggers)],
+            runbooks: [try Self.runbook(folder, triggers: triggers, body: body)],
             surroundings: WatchDaemon.Surroundings(
                 log: { entry in journal.lines.withLock { $0.append(entry) } },
                 observer: { _ in Silent() },

@@ -165,12 +165,12 @@ import Testing
         #expect(try await RawClient.post(port: port, "/alertmanager", deep).status == 400)
         #expect(try await RawClient.post(port: port, "/alertmanager", "\u{1}\u{2}").status == 400)
         let long = String(repeating: "x", count: 2 << 20)
-        #expect(try await RawClient.post(port: port, "/alertmanager", long).status == 413)
+        #expect(try await RawClient.post(port: port, "/webhooks/told", long).status == 413)
         #expect(try await RawClient.get(port: port, "/alertmanager").status == 405)
         #expect(try await RawClient.get(port: port, "/nothing").status == 404)
         #expect(try await RawClient.get(port: port, "/health").status == 200)
         let metrics = try await RawClient.get(port: port, "/metrics").text
-        #expect(metrics.contains("selfheal_alerts_total{result=\"refused\"} 2\n"))
+        #expect(metrics.contains("selfheal_alerts_total{result=\"refused\"} 4\n"))
         try await service.stop()
         try FileManager.default.removeItem(atPath: folder)
     }
@@ -185,8 +185,7 @@ import Testing
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["m"]))
         let metrics = try await Service.wait("counted the command") {
             let text = try await RawClient.get(port: service.port, "/metrics").text
-            return text.contains("kafka_healing_recovery_success_total{") && text.contains("outcome=\"succeeded\"")
-                ? text : nil
+            return text.contains("outcome=\"succeeded\"} 1") ? text : nil
         }
         for line in [
             #"kafka_healing_health_checks_total{node_id="k1",node_type="kafka_broker",method="socket"}"#,

@@ -63,14 +63,14 @@ struct DoctorCommand: AsyncParsableCommand {
         )
         let freeze = await StoreStanding(configuration: configuration).freeze()
         async let clusterID = self.clusterID(in: configuration.inventory)
+        async let complete = ChannelFacts.checking(configuration, within: .seconds(self.timeout))
         let hosts = try await self.hosts(configuration)
-        let complete = configuration.channels.map { ChannelFacts(name: $0.name, kind: $0.kind.word) }
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
         var examination = Examination(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
             store: StoreFinding(StoreFacts(outlook, folder: configuration.storeFolder, freeze: freeze)),
-            channels: complete + others,
+            channels: await complete + others,
             clusterID: await clusterID
         )
         examination.runbooks = ServiceFiles.findings(ofWatching: configuration, incomplete)

@@ -22,7 +22,12 @@ struct ExaminationText {
         if let store = self.examination.store {
             var lines = [Self.line("store", store.facts.folder), Self.line("", store.summary)]
             for channel in self.examination.channels {
-                let state = channel.missing.isEmpty ? "complete" : "NOT COMPLETE"
+                let state =
+                    switch channel.finding.grade {
+                    case .fine, .note: channel.finding.says
+                    case .unknown: "not checked"
+                    case .wrong: channel.missing.isEmpty ? "FAILED" : "NOT COMPLETE"
+                    }
                 lines.append(Self.line("channel", "\(channel.name) (\(channel.kind)): \(state)"))
             }
             parts.append(lines.joined(separator: "\n"))

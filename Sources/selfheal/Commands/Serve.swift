@@ -59,7 +59,7 @@ struct Serve: AsyncParsableCommand {
             throw ExitCode.weFailed
         }
         let manager = ServiceManager(environment: Environment.all, process: getpid())
-        let signals = self.endOnSignals(manager, log) + [self.rereadOnSignal(files)]
+        let signals = self.endOnSignals(manager, log, engine) + [self.rereadOnSignal(files)]
         defer { withExtendedLifetime(signals) {} }
         engine.attachLog { request in
             guard let entries = log.entries(last: request.logLines, following: request.isFollowing) else {
@@ -142,8 +142,14 @@ struct Serve: AsyncParsableCommand {
         return source
     }
 
+    /// The longest that a stop waits for the checkpoint.
+    private static let checkpointSeconds = 5
+
     /// The journal is on disk before anything is done, so the end may come at any moment, and is the same as a crash.
-    private func endOnSignals(_ manager: ServiceManager, _ log: LogBook) -> [any DispatchSourceSignal] {
+    ///
+    /// The checkpoint only makes `selfheal.db` complete without its write-ahead log.
+    private func endOnSignals(_ manager: ServiceManager, _ log: LogBook, _ engine: Engine) -> [any DispatchSourceSignal]
+    {
         [SIGINT, SIGTERM].map { number in
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number)
@@ -152,8 +158,19 @@ struct Serve: AsyncParsableCommand {
                 Terminal.say(
                     "the watch ends; runs that have not ended are taken up by the next 'selfheal serve' or 'selfheal resume'"
                 )
-                log.flush(within: .seconds(1))
-                _exit(0)
+                let exit: @Sendable (String?) -> Void = { failure in
+                    if let failure {
+                        Terminal.say(
+                            "the store was not checkpointed (\(failure)); keep selfheal.db-wal with selfheal.db"
+                        )
+                    }
+                    log.flush(within: .seconds(1))
+                    _exit(0)
+                }
+                engine.checkpoint(then: exit)
+                DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(Self.checkpointSeconds)) {
+                    exit("it took more than \(Self.checkpointSeconds) seconds")
+                }
             }
             source.resume()
             return source

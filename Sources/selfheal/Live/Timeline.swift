@@ -76,9 +76,10 @@ struct Timeline {
             return [Line(at: at, weight: .main, text: "what it was started for is over, and it goes on: \(what)")]
         case .told(let notice, let deliveries, _):
             return deliveries.map { delivery in
-                let text = delivery.failure.map { "could not be told: \($0)" } ?? "told"
-                let weight: Weight = delivery.failure == nil ? .detail : .alarm
-                return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(notice))")
+                let text = delivery.failure.map { "could not be told: \($0)" } ?? delivery.warning ?? "told"
+                let weight: Weight = delivery.problem == nil ? .detail : .alarm
+                let what = notice.isApprovalRequest ? "approval request " : ""
+                return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")
             }
         case .observed, .probed, .voted, .clockReached: return []
         }

@@ -1,0 +1,27 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Doctor
+import Notifications
+import SelfhealConfiguration
+import SelfhealEngine
+
+extension ChannelFacts {
+    /// The time that a delivery attempt gets, too.
+    private static let longestCheck = NotificationService.Policy().attemptTimeout
+
+    /// Tests the channels of a configuration without sending a message.
+    static func checking(_ configuration: SelfhealConfiguration, within limit: Duration) async -> [ChannelFacts] {
+        let checks = await configuration.checkChannels(timeout: min(limit, self.longestCheck))
+        return configuration.channels.map { channel in
+            let finding: Finding? =
+                switch checks[channel.name] {
+                case .passed(let text): Finding(channel.name, .fine, text)
+                case .undetermined(let text): Finding(channel.name, .unknown, text)
+                case .failed(let text): Finding(channel.name, .wrong, message: text)
+                case nil: nil
+                }
+            return ChannelFacts(name: channel.name, kind: channel.kind.word, check: finding)
+        }
+    }
+}
