@@ -3,7 +3,7 @@
 # A configuration to start from: one Kafka cluster with its ZooKeeper ensemble, spread over two datacenters.
 # Copy it, change the hosts and paste their host keys; every command that needs a cluster reads it with '--config selfheal.yaml'.
 #
-# "${NAME}" is replaced from the environment. Keep every secret there: under systemd, 'EnvironmentFile=/etc/selfheal/secrets'
+# "${NAME}" is replaced from the environment. Keep every secret there: under systemd, 'EnvironmentFile=/etc/selfheal/environment'
 # reads them from a file that only root can read. Relative paths are taken from the folder of this file.
 
 cluster:
@@ -154,7 +154,7 @@ notifications:
       headers: { Authorization: "Bearer ${ALERTS_TOKEN}" }
       signing_key: ${ALERTS_SIGNING_KEY}   # HMAC-SHA256 over time and body, in X-Selfheal-Signature
     chat: { kind: slack, url: "${SLACK_URL}" }
-    record: { kind: file, path: notices.jsonl }
+    record: { kind: file, path: /var/log/selfheal/notices.jsonl }
 
 # What 'selfheal serve' starts by itself, whom it asks first, and who hears what it decides: docs/watching.md.
 watch:
@@ -162,7 +162,7 @@ watch:
   ask: { from: ["role:on_call"], timeout: 30m }
   channels: [oncall]
 
-# The journal of all runs. Back it up: it is how a restarted engine knows what it has done.
+# The journal of all runs. A restarted engine reads it to know what it has done. To back it up, see docs/operating.md.
 store:
   folder: /var/lib/selfheal
 
