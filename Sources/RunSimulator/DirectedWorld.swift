@@ -212,6 +212,7 @@ extension Scenario.Cluster {
             var host = Scenario.Host(name: node.name, roles: node.roles)
             host.process = process
             self.hosts.append(host)
+            self.attributes[node.name, default: .init()].isMonitored = !node.allMonitors.isEmpty
         }
     }
 }

@@ -52,6 +52,9 @@ extension Rehearsal {
         self.trace(.sent(act.step, act.target, act.summary))
         self.note(.act, step: act.step, target: act.target, act.line)
         let performance = self.world.send(act)
+        if !performance.assumedFields.isEmpty, !act.step.text.hasPrefix("undo/") {
+            self.assumedFields[act.step.stepName, default: []].formUnion(performance.assumedFields)
+        }
         var underWay = ActUnderWay(act: act, ticket: ticket, report: performance.report, happens: performance.happens)
         var length = performance.length ?? act.timeout
         if length >= act.timeout, performance.length.map({ $0 > act.timeout }) ?? true {
@@ -171,6 +174,7 @@ extension Rehearsal {
             self.note(.step, step: choice.step, "leads to \(key), because \(choice.because)")
         }
         self.path.append(key)
+        self.reportAssumedOutputs(readBy: key)
         self.trace(.entered(key))
         self.verbs[key] = (verb, self.now)
         switch verb {

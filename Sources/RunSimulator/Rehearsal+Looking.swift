@@ -25,6 +25,8 @@ extension Rehearsal {
             return
         }
         self.looks[request] = Look(order: order, isObservation: false, began: self.now, missing: order.targets.count)
+        let step = self.probingStep(asking: order.question)
+        self.looks[request]?.step = step
         for target in order.targets {
             self.ask(target, request, within: order.timeout)
         }
@@ -57,6 +59,12 @@ extension Rehearsal {
             return
         }
         let question = look.order.question
+        if let step = look.step, !self.world.isCut(node),
+            let facts = self.world.takeProbeOutput(at: CommandSite(step: step, target: node))
+        {
+            self.report(request, node, facts)
+            return
+        }
         let isSilent =
             look.isObservation ? self.world.areMonitorsSilent(of: node) : self.world.isSilent(node, to: question)
         self.world.receive(question, at: node)

@@ -77,6 +77,10 @@ package struct Rehearsal {
     var gates: [StepKey: Gate] = [:]
     var timeline: [TimelineEntry] = []
     var path: [StepKey] = []
+    /// By step: the fields of its results that the scenario did not give.
+    var assumedFields: [StepName: Set<String>] = [:]
+    var stepReads: [StepName: [StepReads]] = [:]
+    var assumptions: [String] = []
     private var moments: [RehearsalResult.Moment] = []
     /// Whether a person's answer is being taken in, which tells a gate that was answered from one that was not.
     private(set) var isHandlingVote = false
@@ -95,6 +99,8 @@ package struct Rehearsal {
         let began: Instant
         var reports: [ProbeReport] = []
         var missing: Int
+        /// The step of an ssh probe whose output `commands` may give.
+        var step: StepName?
     }
 
     struct ActUnderWay: Sendable {
@@ -370,7 +376,8 @@ package struct Rehearsal {
             runs: self.runs.map { run in
                 run.ending == nil ? .init(startedAt: run.startedAt, endedAt: self.now, ending: self.ending) : run
             },
-            toll: self.toll
+            toll: self.toll,
+            assumptions: self.assumptions
         )
     }
 
@@ -394,7 +401,7 @@ package struct Rehearsal {
             return decision.reason
         }
         return switch self.findings.first(where: { $0 != .quiet }) {
-        case .unknown(let reason): "the trigger's condition cannot be told: \(reason)"
+        case .unknown(let reason): "the trigger's condition is unknown: \(reason)"
         case .holding(let since, let until):
             "the trigger's condition holds since T+\(since.sinceStart) and would fire at T+\(until.sinceStart)"
         case .quiet, .fired, .spent, nil: "the trigger's condition does not hold"
@@ -437,10 +444,18 @@ package struct Rehearsal {
 
     private func strayMishaps() -> [Diagnostic] {
         let names = self.plan.states.filter { $0.state.action.acting != nil }.map(\.state.step.text)
-        let mishaps = self.scenario.mishaps.compactMap(\.step).filter { !names.contains($0.value) }
+        let states = self.plan.states.map(\.state)
+        let commands = states.filter { if case .run = $0.action { true } else { false } }.map(\.step.text)
+        let probes = states.filter { $0.action.sshProbe != nil }.map(\.step.text)
+        let mishaps = self.scenario.mishaps.compactMap { mishap -> Diagnostic? in
+            let known = mishap.exit == nil ? commands : commands + probes
+            guard let step = mishap.step, !known.contains(step.value) else {
+                return nil
+            }
+            return .mishapOfNoStep(step.value, self.plan.runbook, at: step.span, known: known)
+        }
         let scripts = self.scenario.scripts.map(\.step).filter { !names.contains($0.value) }
-        return mishaps.map { .mishapOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
-            + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
+        return mishaps + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
     }
 }
 

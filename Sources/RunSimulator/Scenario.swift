@@ -67,6 +67,7 @@ extension Scenario {
         package var members: [Member] = []
         package var brokers: [Broker] = []
         package var hosts: [Host] = []
+        package var attributes: [NodeName: NodeAttributes] = [:]
         /// How many znodes the tree has; a tree that was begun anew has ``emptyTree``.
         package var znodes = 137
         /// Each has up to three replicas, on brokers that follow one another.
@@ -84,6 +85,17 @@ extension Scenario {
         package var nodeNames: [NodeName] {
             self.members.map(\.name) + self.brokers.map(\.name) + self.hosts.map(\.name)
         }
+    }
+
+    /// The configuration of a node that does not depend on its role.
+    package struct NodeAttributes: Hashable, Sendable {
+        package var labels: [String: String] = [:]
+        /// Ports besides those of its role; if `nil`, a probe may name any port.
+        package var ports: [String: Int]?
+        /// Whether the node has a monitor; only a real configuration can lack one.
+        package var isMonitored = true
+
+        package init() {}
     }
 
     package enum Process: String, Hashable, Sendable, CaseIterable {
@@ -282,9 +294,10 @@ extension Scenario {
         }
     }
 
-    /// Commands that do not go as they should.
+    /// An entry of `commands`: a failure of a command, or its output.
     package struct Mishap: Hashable, Sendable {
         package enum Kind: Hashable, Sendable {
+            case succeeds(says: String)
             case fails(status: Int, says: String)
             /// Does not end until it is stopped.
             case hangs
@@ -295,8 +308,12 @@ extension Scenario {
         package var verb: String
         /// The step whose commands they are; nothing means any.
         package var step: Spanned<String>?
-        package var node: NodeName
+        /// If empty, the entry applies to every target and to local commands.
+        package var nodes: [NodeName]
         package var kind: Kind
+        package var stdout = ""
+        /// The entry applies only to the step's nth command on a target, counted from one.
+        package var attempt: Int?
         /// How many times; nothing means always.
         package var times: Int?
         /// How often of a hundred times such a command goes wrong, as long as it may; nothing means always.
@@ -304,10 +321,10 @@ extension Scenario {
         /// It happens only while the node meets all of these.
         package var conditions: [NodeCondition] = []
 
-        package init(verb: String, step: Spanned<String>? = nil, node: NodeName, kind: Kind, times: Int?) {
+        package init(verb: String, step: Spanned<String>? = nil, nodes: [NodeName], kind: Kind, times: Int?) {
             self.verb = verb
             self.step = step
-            self.node = node
+            self.nodes = nodes
             self.kind = kind
             self.times = times
         }

@@ -130,9 +130,11 @@ package struct ScenarioReader {
         cluster.partitions = fields.int("partitions", in: 0...100_000).map { Int($0) } ?? cluster.partitions
         cluster.minInSyncReplicas =
             fields.int("min_insync_replicas", in: 1...3).map { Int($0) } ?? cluster.minInSyncReplicas
-        cluster.members = self.nodes("zookeeper", prefix: "zk", &fields, self.member)
-        cluster.brokers = self.nodes("brokers", prefix: "kafka", &fields, self.broker)
-        cluster.hosts = fields.named("nodes").prefix(Int(Self.nodeLimit)).compactMap(self.host)
+        var attributes: AttributesByNode = [:]
+        cluster.members = self.nodes("zookeeper", prefix: "zk", &fields) { self.member($0, $1, &attributes) }
+        cluster.brokers = self.nodes("brokers", prefix: "kafka", &fields) { self.broker($0, $1, &attributes) }
+        cluster.hosts = fields.named("nodes").prefix(Int(Self.nodeLimit)).compactMap { self.host($0, &attributes) }
+        cluster.attributes = attributes
         if let controllers = fields.take("controllers") {
             self.addControllers(controllers, fields, to: &cluster)
         }
@@ -170,7 +172,23 @@ package struct ScenarioReader {
         return (1...count).compactMap { read(NodeName("\(prefix)\($0)"), nil) }
     }
 
-    private func member(_ name: NodeName, _ node: YAMLNode?) -> Scenario.Member? {
+    private typealias AttributesByNode = [NodeName: Scenario.NodeAttributes]
+
+    /// Reads `labels` and `ports`; returns `nil` if the node has neither.
+    private func attributes(_ fields: inout ScenarioFields) -> Scenario.NodeAttributes? {
+        var attributes = Scenario.NodeAttributes()
+        for pair in fields.named("labels") {
+            attributes.labels[pair.key.text] = fields.text(of: pair.value, pair.key.text)
+        }
+        var ports: [String: Int] = [:]
+        for pair in fields.named("ports") {
+            ports[pair.key.text] = fields.int(of: pair.value, pair.key.text, in: 1...65_535).map { Int($0) }
+        }
+        attributes.ports = ports.isEmpty ? nil : ports
+        return attributes == Scenario.NodeAttributes() ? nil : attributes
+    }
+
+    private func member(_ name: NodeName, _ node: YAMLNode?, _ attributes: inout AttributesByNode) -> Scenario.Member? {
         var member = Scenario.Member(name: name)
         guard let node else {
             return member
@@ -184,11 +202,12 @@ package struct ScenarioReader {
         member.zxid = fields.int("zxid", in: 0...Int64.max)
         member.isVoter = !(fields.bool("observer") ?? false)
         member.datacenter = fields.text("datacenter") ?? ""
+        attributes[name] = self.attributes(&fields)
         fields.finish()
         return member
     }
 
-    private func broker(_ name: NodeName, _ node: YAMLNode?) -> Scenario.Broker? {
+    private func broker(_ name: NodeName, _ node: YAMLNode?, _ attributes: inout AttributesByNode) -> Scenario.Broker? {
         var broker = Scenario.Broker(name: name)
         guard let node else {
             return broker
@@ -199,11 +218,12 @@ package struct ScenarioReader {
         broker.process = fields.word("state") ?? broker.process
         broker.isController = fields.bool("controller") ?? false
         broker.datacenter = fields.text("datacenter") ?? ""
+        attributes[name] = self.attributes(&fields)
         fields.finish()
         return broker
     }
 
-    private func host(_ pair: YAMLPair) -> Scenario.Host? {
+    private func host(_ pair: YAMLPair, _ attributes: inout AttributesByNode) -> Scenario.Host? {
         guard var fields = ScenarioFields(pair.value, what: "node '\(pair.key.text)'", self.mistakes) else {
             return nil
         }
@@ -214,6 +234,7 @@ package struct ScenarioReader {
         host.service = fields.text("service")
         host.process = fields.word("state") ?? host.process
         host.datacenter = fields.text("datacenter") ?? ""
+        attributes[host.name] = self.attributes(&fields)
         return host
     }
 
@@ -290,56 +311,6 @@ package struct ScenarioReader {
         person.after = after ?? person.after
         person.chance = fields.chance()
         return person
-    }
-
-    private enum CommandVerb: String, CaseIterable {
-        case start
-        case stop
-        case restart
-        case status
-        case any
-    }
-
-    private func mishap(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.Mishap? {
-        guard var fields = ScenarioFields(node, what: "an entry of 'commands'", self.mistakes) else {
-            return nil
-        }
-        defer { fields.finish() }
-        let verb: CommandVerb = fields.word("do") ?? .any
-        let step = fields.take("step").flatMap { value in
-            fields.text(of: value, "step").map { Spanned($0, at: value.span) }
-        }
-        let target = fields.require("on", because: "name the node: on: kafka3").flatMap { value in
-            self.known(fields.texts(of: value, "on"), nodes).first
-        }
-        let chance = fields.chance()
-        let conditions = self.conditions(&fields)
-        let status = fields.int("status", in: 1...255)
-        let says = fields.text("says")
-        let kinds: [(String, Scenario.Mishap.Kind)] = [
-            ("fails", .fails(status: Int(status ?? 1), says: says ?? "")), ("hangs", .hangs), ("doubtful", .doubtful),
-        ]
-        let found = kinds.compactMap { key, kind in fields.take(key).map { (key, kind, $0) } }
-        guard found.count == 1, let (key, kind, value) = found.first else {
-            let help = "write fails: 2, hangs: 1 or doubtful: always"
-            self.mistakes.report(
-                .scenarioMissing("fails", in: "an entry of 'commands'", at: node.span, help: help)
-            )
-            return nil
-        }
-        var times: Int?
-        if value.scalar?.text != "always" {
-            guard let count = fields.int(of: value, key, in: 1...1_000) else {
-                return nil
-            }
-            times = Int(count)
-        }
-        return target.map { target in
-            var mishap = Scenario.Mishap(verb: verb.rawValue, step: step, node: target, kind: kind, times: times)
-            mishap.chance = chance
-            mishap.conditions = conditions
-            return mishap
-        }
     }
 
     private func monitors(_ node: YAMLNode) -> Scenario.Monitors {

@@ -17,12 +17,29 @@ extension SimulatedWorld {
         }
     }
 
+    /// The process of the node that an HTTP probe connects to; `nil` for other probes and other servers.
+    private func httpServer(asked question: ProbeOrder.Question, about target: NodeName?) -> PretendProcess? {
+        guard case .http = question else {
+            return nil
+        }
+        let candidates = target.map { self.inventory[$0].map { [$0] } ?? [] } ?? self.inventory.nodes
+        return candidates.first { question.isHTTP(to: $0) }.flatMap { self.place(of: $0.name) }.map(self.process)
+    }
+
     /// The facts of a probe that only the scenario can answer.
     package func scriptedFacts(of node: NodeName?, asking question: ProbeOrder.Question) -> [String: Fact] {
-        guard let answer = self.answer(of: node, to: question) else {
-            return [
-                "problem": .string("a rehearsal cannot tell what it would answer, unless the scenario's 'answers' do")
-            ]
+        let given = self.answer(of: node, to: question)
+        let server = self.httpServer(asked: question, about: node)
+        if let server, server.isCut || server.isFrozen {
+            return PretendProcess.silence
+        }
+        // An answer for a node that is down stands for another process on its host.
+        if let server, server.phase != .up, given?.conditions.contains(.down) != true {
+            return ProbeOrder.Question.refusedFacts
+        }
+        guard let answer = given else {
+            let problem = "the scenario does not give this probe's result; add it under 'answers'"
+            return ["problem": .string(problem)].merging(server == nil ? [:] : ["answered": .bool(true)]) { $1 }
         }
         guard !answer.isSilent else {
             return PretendProcess.silence

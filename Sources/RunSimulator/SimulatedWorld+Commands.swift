@@ -14,6 +14,8 @@ extension SimulatedWorld {
         package var report: CommandReport
         /// Whether it brings about what it is for, at its end.
         package var happens: Bool
+        /// The fields of the result that have default values, because the scenario does not give them.
+        var assumedFields: Set<String> = []
     }
 
     /// How long we try to reach a host.
@@ -25,26 +27,47 @@ extension SimulatedWorld {
         if case .request(let request) = act.command {
             return self.answer(request, of: act, after: command)
         }
-        guard let target = act.target else {
-            return Performance(length: command, report: CommandReport(.exited(status: 0)), happens: true)
-        }
-        guard let place = self.place(of: target), !self.process(at: place).isCut else {
+        let place = act.target.flatMap { self.place(of: $0) }
+        if let target = act.target, place.map({ self.process(at: $0).isCut }) ?? true {
             let limit = min(Self.connectLimit, act.timeout)
             let report = CommandReport(.notSent(reason: "no connection to \(target) within \(limit)"))
             return Performance(length: limit, report: report, happens: false)
         }
-        if let mishap = self.takeMishap(of: act, at: target) {
-            switch mishap {
-            case .fails(let status, let says):
-                let report = CommandReport(.exited(status: status), standardError: says)
-                return Performance(length: command, report: report, happens: false)
-            case .hangs: return Performance(length: nil, report: CommandReport(.timedOut), happens: false)
-            case .doubtful:
-                let report = CommandReport(.inDoubt(reason: "the connection to \(target) broke"))
-                return Performance(length: command, report: report, happens: true)
-            }
+        let site = CommandSite(step: act.step.stepName, target: act.target)
+        let verb = self.verb(of: act)
+        let mishap = self.takeMishap(at: site, verb: verb) { _ in true }
+        switch mishap?.kind {
+        case .fails(let status, let says):
+            let stdout = mishap?.stdout ?? ""
+            let report = CommandReport(.exited(status: status), standardOutput: stdout, standardError: says)
+            return Performance(length: command, report: report, happens: false)
+        case .hangs: return Performance(length: nil, report: CommandReport(.timedOut), happens: false)
+        case .doubtful:
+            let reason = act.target.map { "the connection to \($0) broke" } ?? "the command's result was lost"
+            return Performance(length: command, report: CommandReport(.inDoubt(reason: reason)), happens: true)
+        case .succeeds(let says):
+            var performance = self.perform(act, at: place, command: command)
+            let stdout = mishap?.stdout ?? ""
+            performance.report = CommandReport(.exited(status: 0), standardOutput: stdout, standardError: says)
+            return performance
+        case nil:
+            var performance = self.perform(act, at: place, command: command)
+            performance.assumedFields = verb == nil ? ["stdout", "stderr", "exit_status"] : ["stdout", "stderr"]
+            return performance
         }
-        return self.perform(act, at: place, command: command)
+    }
+
+    /// The result that `commands` gives to the ssh probe of a step; `nil` if it gives none.
+    mutating func takeProbeOutput(at site: CommandSite) -> [String: Fact]? {
+        guard let mishap = self.takeMishap(at: site, verb: nil, where: { $0.step != nil && $0.exit != nil }),
+            let exit = mishap.exit
+        else {
+            return nil
+        }
+        return [
+            "answered": .bool(true), "problem": .string(""), "latency": .span(Milliseconds(5)),
+            "exit_status": .int(Int64(exit.status)), "stdout": .string(mishap.stdout), "stderr": .string(exit.stderr),
+        ]
     }
 
     /// A request is answered as the scenario's answers say, else as one hopes.
@@ -66,10 +89,14 @@ extension SimulatedWorld {
             body = given
         }
         let report = CommandReport(.exited(status: status), standardOutput: body)
-        return Performance(length: length, report: report, happens: act.isDone(with: status))
+        let assumed: Set<String> = answer == nil ? ["status", "body", "json"] : []
+        return Performance(length: length, report: report, happens: act.isDone(with: status), assumedFields: assumed)
     }
 
-    private mutating func perform(_ act: Act, at place: Place, command: Milliseconds) -> Performance {
+    private mutating func perform(_ act: Act, at place: Place?, command: Milliseconds) -> Performance {
+        guard let place else {
+            return Performance(length: command, report: CommandReport(.exited(status: 0)), happens: true)
+        }
         var length = command
         var status = 0
         let verb = self.verb(of: act) ?? act.effectClass.verb
@@ -146,25 +173,50 @@ extension SimulatedWorld {
         act.services(in: self.inventory).first?.verb
     }
 
-    private mutating func takeMishap(of act: Act, at target: NodeName) -> Scenario.Mishap.Kind? {
-        let verb = self.verb(of: act)?.rawValue
-        for (index, mishap) in self.mishaps.enumerated() where mishap.node == target && mishap.times != 0 {
-            let isMeant =
-                (mishap.verb == verb || mishap.verb == Scenario.Mishap.anyVerb)
-                && (mishap.step.map { act.step.stepName == StepName($0.value) } ?? true)
-                && self.meets(mishap.conditions, target)
-            guard isMeant, self.generator.happens(mishap.chance) else {
+    /// Counts an attempt, and returns the first entry of `commands` that applies to it.
+    private mutating func takeMishap(
+        at site: CommandSite,
+        verb: ServiceVerb?,
+        where isEligible: (Scenario.Mishap) -> Bool
+    ) -> Scenario.Mishap? {
+        guard !self.mishaps.isEmpty else {
+            return nil
+        }
+        self.attempts[site, default: 0] += 1
+        for (index, mishap) in self.mishaps.enumerated() where mishap.times != 0 && isEligible(mishap) {
+            let isTarget = mishap.nodes.isEmpty || mishap.nodes.contains { $0 == site.target }
+            let isVerb = mishap.verb == verb?.rawValue || mishap.verb == Scenario.Mishap.anyVerb
+            let isStep = mishap.step.map { site.step == StepName($0.value) } ?? true
+            let isAttempt = mishap.attempt == nil || mishap.attempt == self.attempts[site]
+            guard isTarget, isVerb, isStep, isAttempt, self.meets(mishap.conditions, site.target),
+                self.generator.happens(mishap.chance)
+            else {
                 continue
             }
             self.mishaps[index].times = mishap.times.map { $0 - 1 }
-            return mishap.kind
+            return mishap
         }
         return nil
     }
 }
 
+/// A step and the target of its command; the target is `nil` for a local command.
+struct CommandSite: Hashable, Sendable {
+    let step: StepName
+    let target: NodeName?
+}
+
 extension Scenario.Mishap {
     package static let anyVerb = "any"
+
+    /// The command's exit status and standard error; `nil` if it hangs or is in doubt.
+    var exit: (status: Int, stderr: String)? {
+        switch self.kind {
+        case .succeeds(let says): (0, says)
+        case .fails(let status, let says): (status, says)
+        case .hangs, .doubtful: nil
+        }
+    }
 }
 
 extension EffectClass {

@@ -28,6 +28,11 @@ extension SimulatedWorld {
     }
 
     package func facts(of node: NodeName, asking question: ProbeOrder.Question) -> [String: Fact] {
+        let declared = self.cluster.attributes[node]?.ports == nil ? nil : self.inventory[node]
+        return declared.flatMap { question.missingPortFacts(on: $0) } ?? self.reply(of: node, to: question)
+    }
+
+    private func reply(of node: NodeName, to question: ProbeOrder.Question) -> [String: Fact] {
         guard let place = self.place(of: node) else {
             return ["problem": .string("the scenario has no node '\(node)'")]
         }
@@ -54,7 +59,7 @@ extension SimulatedWorld {
             return ["problem": .string("\(node) has no monitor in the inventory")]
         }
         let reports = monitors.map { monitor in
-            var facts = self.facts(of: node, asking: monitor.probe.simulatedQuestion)
+            var facts = self.reply(of: node, to: monitor.probe.simulatedQuestion)
             facts["serving"] = facts["serving"] ?? facts["open"]
             return (monitor: monitor, facts: facts)
         }

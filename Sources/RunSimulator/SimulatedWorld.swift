@@ -43,6 +43,8 @@ package struct SimulatedWorld: Sendable {
     /// Another one whenever a probe might see something else.
     private(set) var revision = 0
     var mishaps: [Scenario.Mishap]
+    /// How many commands each step has run on each target.
+    var attempts: [CommandSite: Int] = [:]
     let answers: [Scenario.Answer]
     let scripts: [Scenario.Script]
     let controllerSeats: [(place: Place, id: Int)]
@@ -313,6 +315,7 @@ extension Scenario.Cluster {
             }
             return node
         }
+        let others = hosts.enumerated().map { $1.configuredIfRetired(id: members.count + $0 + 1) }
         var services = ["zookeeper", "kafka"]
         for service in self.hosts.compactMap(\.service) where !services.contains(service) {
             services.append(service)
@@ -320,8 +323,7 @@ extension Scenario.Cluster {
         return Inventory(
             clusterName: self.name,
             clusterID: self.id,
-            nodes: members + brokers
-                + hosts.enumerated().map { $1.configuredIfRetired(id: members.count + $0 + 1) },
+            nodes: (members + brokers + others).map { $0.configured(by: self.attributes[$0.name] ?? .init()) },
             services: services.map { service in
                 let verbs = ServiceVerb.allCases.map { ($0.rawValue, ["systemctl", $0.rawValue, service]) }
                 return Service(name: service, commands: Dictionary(uniqueKeysWithValues: verbs))

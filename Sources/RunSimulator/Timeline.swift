@@ -89,6 +89,8 @@ package struct RehearsalResult: Hashable, Sendable {
     package var runs: [Run]
     /// What it cost; nothing when it was not counted.
     package var toll: Toll?
+    /// One sentence for each output that a step read and the scenario did not give.
+    package var assumptions: [String]
 
     package init(
         scenario: String,
@@ -101,7 +103,8 @@ package struct RehearsalResult: Hashable, Sendable {
         startedAt: Instant?,
         endedAt: Instant,
         runs: [Run] = [],
-        toll: Toll? = nil
+        toll: Toll? = nil,
+        assumptions: [String] = []
     ) {
         self.scenario = scenario
         self.runbook = runbook
@@ -114,6 +117,7 @@ package struct RehearsalResult: Hashable, Sendable {
         self.endedAt = endedAt
         self.runs = runs.isEmpty ? startedAt.map { [Run(startedAt: $0, endedAt: endedAt, ending: ending)] } ?? [] : runs
         self.toll = toll
+        self.assumptions = assumptions
     }
 
     package var outcome: RunOutcome? {
@@ -177,6 +181,7 @@ extension RehearsalResult {
             return "\(moment.padded(to: width))  \(kind)  \(entry.line)"
         }
         lines.append("")
+        lines += self.assumptions.map { "assumed: \($0)" }
         lines.append(self.verdict)
         return lines.joined(separator: "\n")
     }
@@ -285,6 +290,9 @@ extension RehearsalResult {
             JSONMember("path", .array(self.path.map { .string($0.text) })),
             JSONMember("harm", .array(self.harms.map { .string($0.text) })),
         ]
+        if !self.assumptions.isEmpty {
+            members.append(JSONMember("assumed", .array(self.assumptions.map { .string($0) })))
+        }
         if self.runs.count > 1 {
             members.append(JSONMember("runs", .array(self.runs.map(\.json))))
         }

@@ -26,7 +26,7 @@ extension Scenario.Answer {
 
 extension Scenario.Answer.Question {
     /// Whether the probe may turn out to ask this, whatever the expressions in it give.
-    fileprivate func mayFit(_ probe: ProbeSpecification) -> Bool {
+    func mayFit(_ probe: ProbeSpecification) -> Bool {
         switch (self, probe) {
         case (.ssh(let words), .ssh(let command)):
             Self.isBeginning(words, of: command.enumerated().map { $1.knownWord(isProgram: $0 == 0) })

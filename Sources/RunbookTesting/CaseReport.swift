@@ -37,6 +37,7 @@ extension TestCase {
     package func run(_ plan: Plan) -> (report: CaseReport?, diagnostics: [Diagnostic]) {
         var first: CaseReport?
         var walked: Set<Transition> = []
+        var assumptions: [String] = []
         var diagnostics: [Diagnostic] = []
         for seed in self.seeds {
             let (result, found) = Rehearsal.run(plan, in: self.scenario, seed: seed)
@@ -47,6 +48,7 @@ extension TestCase {
                 return (nil, diagnostics)
             }
             walked.formUnion(plan.walked(by: result))
+            assumptions += result.assumptions.filter { !assumptions.contains($0) }
             let judged = Judge(self.expectation, result, at: self.name.span)
             var report = CaseReport(
                 name: self.name,
@@ -61,6 +63,7 @@ extension TestCase {
                     report = first
                     report.walked = walked
                 }
+                report.result.assumptions = assumptions
                 return (report, diagnostics)
             }
             first = first ?? report

@@ -56,6 +56,7 @@ extension CaseReport {
                     }
                 )
             ),
+            JSONMember("assumed", .array(self.result.assumptions.map { .string($0) })),
             JSONMember("comparison", .array(self.comparison.map(\.json))),
         ])
     }

@@ -65,6 +65,7 @@ extension CaseReport {
     fileprivate func lines(isVerbose: Bool) -> [String] {
         let mark = self.isPassed ? "✔" : "✘"
         var lines = ["  \(mark) \(self.name.value): \(self.result.verdict)"]
+        lines += self.result.assumptions.map { "      assumed: \($0)" }
         guard !self.isPassed || isVerbose else {
             return lines
         }

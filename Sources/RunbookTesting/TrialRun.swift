@@ -71,6 +71,11 @@ package enum TrialRun {
             guard named.contains(node.name) || counts[node.roles, default: 0] <= self.nodesPerRole else {
                 continue
             }
+            var attributes = Scenario.NodeAttributes()
+            attributes.labels = node.labels
+            attributes.ports = node.ports
+            attributes.isMonitored = !node.allMonitors.isEmpty
+            scenario.cluster.attributes[node.name] = attributes
             if node.roles.contains("zookeeper") {
                 var member = Scenario.Member(name: node.name)
                 member.isVoter = node.isVoter

@@ -79,7 +79,8 @@ import Testing
         #expect(world.scriptedFacts(of: nil, asking: service)["status"] == .int(503))
         let other = ProbeOrder.Question.http(url: "http://connect:8083/v2/health", port: nil, path: "")
         #expect(world.scriptedFacts(of: nil, asking: other)["status"] == nil)
-        #expect(world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/"))["answered"] == nil)
+        let unscripted = world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/"))
+        #expect(unscripted["answered"] == .bool(true) && unscripted["status"] == nil)
     }
 
     @Test func `certificates, queries, names and attributes are what the scenario says`() throws {

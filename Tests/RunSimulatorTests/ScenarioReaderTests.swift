@@ -26,7 +26,7 @@ import Testing
             kafka1: { state: down, datacenter: west }
             kafka2: {}
           nodes:
-            witness1: { roles: [witness], service: watchdog, state: down, datacenter: north }
+            witness1: { roles: [witness], service: watchdog, state: down, datacenter: north, ports: { a: 1 } }
         timeline:
           - { at: 2m, kill: kafka1 }
           - { at: 1m, wipe: [zk1] }
@@ -49,7 +49,7 @@ import Testing
           ada: { roles: [sre, dba], answer: deny, after: { min: 1s, max: 2s }, chance: 90 }
         commands:
           - { do: start, step: start_broker, on: kafka1, fails: 2, status: 7, says: no space }
-          - { on: kafka2, hangs: always, chance: 30 }
+          - { on: kafka2, hangs: always, chance: 30, attempt: 2 }
           - { on: zk1, doubtful: 1 }
         answers:
           - { ssh: [lock, held], on: witness1, from: 5m, exit_status: 1, stdout: no, stderr: taken }
@@ -104,20 +104,21 @@ import Testing
         ada.chance = 90
         #expect(scenario.people == [ada, Scenario.Person(name: "bo", roles: ["sre"], answer: .never)])
         let step = scenario.mishaps[0].step
-        var hanging = Scenario.Mishap(verb: "any", node: "kafka2", kind: .hangs, times: nil)
+        var hanging = Scenario.Mishap(verb: "any", nodes: ["kafka2"], kind: .hangs, times: nil)
         hanging.chance = 30
+        hanging.attempt = 2
         #expect(step?.value == "start_broker")
         #expect(
             scenario.mishaps == [
                 Scenario.Mishap(
                     verb: "start",
                     step: step,
-                    node: "kafka1",
+                    nodes: ["kafka1"],
                     kind: .fails(status: 7, says: "no space"),
                     times: 2
                 ),
                 hanging,
-                Scenario.Mishap(verb: "any", node: "zk1", kind: .doubtful, times: 1),
+                Scenario.Mishap(verb: "any", nodes: ["zk1"], kind: .doubtful, times: 1),
             ]
         )
         #expect(scenario.cluster.hosts.map(\.roles) == [["witness"]])
@@ -183,6 +184,10 @@ import Testing
         ("cluster: { brokers: 1 }\nwatch: { alerts: [❶{ at: 1s }❶] }", 609),
         ("cluster: { brokers: 1 }\nwatch: { alerts: [❶{ alert: a }❶] }", 602),
         ("cluster: { brokers: 1 }\ncommands: [❶{ on: kafka1 }❶]", 602),
+        ("cluster: { brokers: 1 }\ncommands: [❶{ stdout: a }❶]", 602),
+        ("cluster: { brokers: 1 }\ncommands: [{ step: a, fails: 1, exit_status: ❶0❶ }]", 605),
+        ("cluster: { brokers: 1 }\ncommands: [{ step: a, hangs: 1, ❶stdout❶: a }]", 700),
+        ("cluster: { nodes: { a: { roles: r, ports: { main: ❶0❶ } } } }", 605),
         ("cluster: ❶{ name: empty }❶", 614),
         ("cluster: { nodes: { w: ❶{ datacenter: east }❶ } }", 602),
         ("cluster: { brokers: { n: {} }, nodes: { ❶n❶: { roles: [witness] } } }", 608),

@@ -39,7 +39,7 @@ import Testing
         #expect(test.scenario.people.map(\.roles) == [["sre"]])
         // What befalls the world adds up; of two mishaps the more particular comes first.
         #expect(test.scenario.faults.map(\.nodes) == [["zk1"], ["zk2"]])
-        #expect(test.scenario.mishaps.map(\.node) == ["zk2", "zk1"])
+        #expect(test.scenario.mishaps.flatMap(\.nodes) == ["zk2", "zk1"])
         #expect(test.seeds == 7...9)
     }
 

@@ -65,8 +65,11 @@ extension Simulate {
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }
-        guard result != nil else {
+        guard let result else {
             throw ExitCode.answerIsNo
+        }
+        for assumption in result.assumptions {
+            Terminal.say("assumed: \(assumption)")
         }
         let end = self.seed + UInt64(self.runs)
         let parts = stride(from: self.seed, to: end, by: Int(Self.partSize)).map { start in

@@ -1,0 +1,72 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+package import RunPlan
+import RunVocabulary
+
+/// The steps whose results some expressions read, and the words in those expressions, which include the fields.
+package struct StepReads: Sendable {
+    private(set) var steps: Set<StepName> = []
+    package private(set) var words: Set<String> = []
+
+    /// Collects the reads of a step's conditions, targets and command, following variables to their definitions.
+    ///
+    /// Messages are left out, because they decide nothing.
+    package init(of state: PlanState, in plan: Plan) {
+        var open = state.decidingExpressions
+        var followed: Set<String> = []
+        while let expression = open.popLast() {
+            let words = expression.text.split { !($0.isLetter || $0.isNumber || $0 == "_") }
+            self.words.formUnion(words.map { String($0) })
+            for path in expression.referencedPaths.map(\.path) where path.count > 1 && path[0] == "steps" {
+                if path.count == 2 || path[2].hasPrefix("result") {
+                    self.steps.insert(StepName(path[1]))
+                }
+            }
+            for name in expression.freeNames where followed.insert(name).inserted {
+                open += plan.states.flatMap { $0.state.action.definitions(of: name) }
+            }
+        }
+    }
+}
+
+extension PlanState {
+    fileprivate var decidingExpressions: [CELExpression] {
+        var expressions: [Expression?] = [self.when, self.require, self.timeout, self.pause]
+        var templates: [Template] = []
+        expressions.append(self.action.acting?.verify?.expect)
+        switch self.action {
+        case .probe(let action): expressions.append(action.targets?.nodes)
+        case .wait(let action): expressions += [action.targets?.nodes, action.until]
+        case .run(let action):
+            expressions.append(action.targets?.nodes)
+            templates = (action.environment ?? []).map(\.value)
+            switch action.command {
+            case .command(let words): templates += words
+            case .script(_, let environment): templates += environment.map(\.value)
+            case .service: break
+            }
+        case .request(let action): templates = [action.url] + [action.body].compactMap { $0 }
+        case .choose(let action): expressions += action.branches.map { $0.when }
+        case .forEach(let action): expressions.append(action.elements)
+        case .call(let action): expressions += action.arguments.map { $0.value }
+        case .pause(let length): expressions.append(length)
+        case .approve, .notify, .parallel, .set, .finish: break
+        }
+        if case .ssh(let words) = self.action.sshProbe {
+            templates += words
+        }
+        return expressions.compactMap { $0?.cel } + templates.flatMap(\.cel.interpolations).map(\.expression)
+    }
+}
+
+extension PlanAction {
+    fileprivate func definitions(of variable: String) -> [CELExpression] {
+        switch self {
+        case .set(let values): values.filter { $0.name == variable }.map(\.value.cel)
+        case .forEach(let loop) where loop.name == variable: [loop.elements.cel]
+        default: []
+        }
+    }
+}
