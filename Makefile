@@ -10,7 +10,8 @@
 # make bench-fleet     commands over SSH on 20, 200 and 1,000 hosts, beside other clients; PEERS=FOLDER names their programs
 # make bench-prover    the search of `selfheal verify` beside spin and C, every shipped runbook proved, simulated hours a second
 # make torture         kills the engine 200 times while it heals, puts hosts in every trouble, sends 100,000 odd parameters through each
-#                      shell, and ends the engine wherever it makes a difference, in every runbook and in virtual time; goes on where it was stopped
+#                      shell, and ends the engine wherever it makes a difference, in every runbook and in virtual time; goes on where it was stopped.
+#                      It also runs the verifier's tests with full-size clusters and all mutants
 # make fuzz            drives parser, checker and CEL with libFuzzer for ten minutes; SECONDS=60 for another time
 # make hostile         measures a release build on files that nobody would write on purpose
 .PHONY: demo incidents test test-kafka check build release bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile format clean
@@ -69,7 +70,7 @@ bench-prover: packages-test
 torture: packages-test
 	$(SWIFT) build --build-tests
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CommandReceiptsTests\.ParameterTests'
-	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.GeneratedMutantTests'
+	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^RunVerifierTests\.'
 	SELFHEAL_TORTURE=1 $(SWIFT) test --skip-build --disable-xctest --filter '^CronCalendarTests\.'
 	SELFHEAL_CRASHES=all SELFHEAL_SEEDS=200 $(SWIFT) test --skip-build --disable-xctest --filter '^EngineSimulationTests\.'
 	scripts/torture 200 --hosts 20 --records both --folder .build/torture

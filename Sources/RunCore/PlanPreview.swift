@@ -28,8 +28,6 @@ package struct PlanPreview: Sendable {
     package private(set) var dominating: StepName?
     /// Of the whole run, if all goes well: pauses, and what waits must see before they believe it.
     package private(set) var shortest = Milliseconds.zero
-    /// The steps at which parameters and settings alone decide a way, whatever happens in the run.
-    package private(set) var foregone: Set<StateID> = []
     /// The least that it takes until a `finish`, in the lists that have been walked.
     private var finishings: [RegionID: Milliseconds] = [:]
     /// What keeps the longest time from being told.
@@ -156,9 +154,6 @@ package struct PlanPreview: Sendable {
                     worst: .zero
                 )
             )
-            if state.forks.contains(where: self.isForegone) {
-                self.foregone.insert(StateID(region: region, index: place))
-            }
             let known = self.unbounded.count
             let tidyingOfOthers = exchange(&self.tidying, with: .zero)
             let undoingOfOthers = exchange(&self.worstOfUndoing, with: .zero)
@@ -345,19 +340,6 @@ package struct PlanPreview: Sendable {
         let isCertain =
             expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
         return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("only the run can tell"))
-    }
-
-    /// Whether it reads a parameter or a setting, and nothing that the run finds out can change what comes of it.
-    private func isForegone(_ expression: Expression) -> Bool {
-        let names = expression.cel.freeNames
-        guard names.contains("parameters") || names.contains("settings") else {
-            return false
-        }
-        var open: NamedValues = [:]
-        for name in names where !self.selections.contains(name) && !Self.fixedNames.contains(name) {
-            open.set(name, to: .unknown(CELUnknown("only the run can tell")))
-        }
-        return self.context.evaluate(expression, with: open).uncertainty == nil
     }
 
     private static let fixedNames: Set<String> = ["parameters", "settings", "cluster", "clusters"]

@@ -98,16 +98,3 @@ extension Plan {
         self.states.contains { id, state in state.destinations.contains { $0 <= id.index } }
     }
 }
-
-extension PlanState {
-    /// What decides whether it is walked, how often, and where it leads.
-    var forks: [Expression] {
-        let own: [Expression] =
-            switch self.action {
-            case .choose(let action): action.branches.map(\.when)
-            case .forEach(let action): [action.elements]
-            case .probe, .wait, .run, .request, .approve, .notify, .parallel, .call, .set, .pause, .finish: []
-            }
-        return [self.when].compactMap { $0 } + own
-    }
-}

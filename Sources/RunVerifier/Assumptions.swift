@@ -21,6 +21,10 @@ package struct Assumptions: Hashable, Sendable {
     /// What programs may print and servers answer, besides nothing and what the runbook compares it with.
     package var prints: [String] = []
     package var kafka = KafkaAssumptions()
+    /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
+    package var givenValues: Set<String> = []
+    /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
+    package var isConfigured = false
     /// How far the search may go.
     package var stateLimit = 10_000_000
     /// Leaves out what provably makes no difference; off in the tests that show it.

@@ -14,7 +14,12 @@ struct Decisions: Sendable {
     var doubted: Set<StepName> = []
     /// Services that were started or stopped and did nothing to their nodes.
     var otherServices: Set<String> = []
-    private var skipped: Set<StepName> = []
+    /// The outcomes with which each step ended.
+    private(set) var outcomes: [StepName: Set<Outcome>] = [:]
+    /// By step: the first reason why it did not succeed, or why a condition of a `choose` was unknown.
+    private(set) var problems: [StepName: String] = [:]
+    /// Steps whose undo sent a command.
+    var undone: Set<StepName> = []
     /// By `choose`: the words by which the run told of each branch that it took.
     private var chosen: [StepName: Set<String>] = [:]
     /// Steps with a look of whose answers not all combinations were tried.
@@ -22,8 +27,17 @@ struct Decisions: Sendable {
 
     mutating func take(_ note: RunNote, _ places: StepPlaces) {
         switch note {
-        case .left(let key, .skipped, _): self.skipped.insert(places.step(key))
-        case .chose(let key, let branch): self.chosen[places.step(key), default: []].insert(branch)
+        case .left(let key, let outcome, let reason) where !key.isUndo:
+            let step = places.step(key)
+            let isNew = self.outcomes[step, default: []].insert(outcome).inserted
+            if isNew, outcome != .succeeded, outcome != .skipped {
+                self.problems[step] = self.problems[step] ?? reason
+            }
+        case .chose(let key, let branch):
+            let step = places.step(key)
+            if self.chosen[step, default: []].insert(branch).inserted, places.isUnknown(branch, at: step) {
+                self.problems[step] = self.problems[step] ?? branch
+            }
         default: break
         }
     }
@@ -31,13 +45,15 @@ struct Decisions: Sendable {
     mutating func formUnion(_ other: Decisions) {
         self.otherServices.formUnion(other.otherServices)
         self.doubted.formUnion(other.doubted)
-        self.skipped.formUnion(other.skipped)
+        self.outcomes.merge(other.outcomes) { $0.union($1) }
+        self.problems.merge(other.problems) { first, _ in first }
+        self.undone.formUnion(other.undone)
         self.chosen.merge(other.chosen) { $0.union($1) }
         self.cutShort.formUnion(other.cutShort)
     }
 
     func isNeverSkipped(_ state: PlanState) -> Bool {
-        state.when != nil && !self.skipped.contains(state.step)
+        state.when != nil && self.outcomes[state.step]?.contains(.skipped) != true
     }
 
     /// The ways that never came about at a step that was reached, in words; those that only tell people or end the run are left out.
@@ -71,5 +87,15 @@ struct Decisions: Sendable {
     private static func isWayOut(_ index: Int, _ states: [PlanState]) -> Bool {
         states[index].action.isWayOut
             && Set(states[index].destinations).allSatisfy { $0 > index && self.isWayOut($0, states) }
+    }
+}
+
+extension StepPlaces {
+    /// Whether a `choose` gave this reason because a condition was unknown.
+    fileprivate func isUnknown(_ reason: String, at step: StepName) -> Bool {
+        guard case .choose(let action) = self.plan.states.first(where: { $0.state.step == step })?.state.action else {
+            return false
+        }
+        return reason != "otherwise" && !action.branches.contains { $0.reason == reason }
     }
 }

@@ -90,6 +90,8 @@ struct DeskCard: Sendable {
     private(set) var readNodes: UInt16 = 0
     /// What of the world can make a difference to it from now on.
     private(set) var keeps = WorldKeeping.everything
+    /// Whether a later step can tell in which order brokers and quorum nodes changed.
+    let ordersKafka: Bool
     private let showsLeader: Bool
     /// Whether anybody reads what a leader tells of the others.
     private let showsFollowers: Bool
@@ -103,6 +105,7 @@ struct DeskCard: Sendable {
         self.outcome = desk.outcome
         let live = desk.machine.ahead(setting.view)
         self.live = live
+        self.ordersKafka = desk.outcome == nil && setting.readsMetadata(from: live)
         self.showsFollowers = setting.view.reads(anyOf: WorldRules.leaderFields, from: live)
         self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
         self.readsReassigning = setting.view.reads(anyOf: ["reassigning"], from: live)
@@ -196,9 +199,9 @@ struct DeskCard: Sendable {
             let shown =
                 switch order.question {
                 case .zookeeper, .kafka: NodeState.visibleBits
-                case .tcp: NodeState.processBits
+                case .tcp, .http: NodeState.processBits
                 case .ssh where setting.oracle.asksAboutDisk(order.question): NodeState.cutBit | NodeState.diskFullBit
-                case .http, .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
+                case .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
                 }
             let mayLie = options == 1 || asksCluster
             self.questions.append(
@@ -335,7 +338,9 @@ struct DeskCard: Sendable {
                 self.addEnding(ending, act, index, setting, price: Luck.fault, needs: needs)
             }
         }
-        return setting.neighbours(of: act)
+        let nodes = setting.neighbours(of: act)
+        let kafka = setting.kafkaNodes
+        return self.ordersKafka && act.effectClass.takesDown && nodes & kafka != 0 ? nodes | kafka : nodes
     }
 
     private mutating func addEnding(

@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// Turns a move into what the run hears.
@@ -11,11 +12,13 @@ import RunVocabulary
 struct EventMaker: Sendable {
     private let rules: WorldRules
     private let oracle: Oracle
+    private let checksPorts: Bool
     private var known: [Look: [String: Fact]] = [:]
 
     init(_ setting: SearchSetting) {
         self.rules = setting.rules
         self.oracle = setting.oracle
+        self.checksPorts = setting.assumptions.isConfigured
     }
 
     mutating func event(for move: Move, at desk: Desk, _ world: AbstractWorld) -> Desk.Event {
@@ -104,7 +107,13 @@ struct EventMaker: Sendable {
         guard let index = self.rules.index(of: name) else {
             return ProbeReport(target: name, facts: WorldRules.silence)
         }
+        if self.checksPorts, let facts = question.missingPortFacts(on: self.rules.inventory.nodes[index]) {
+            return ProbeReport(target: name, facts: facts)
+        }
         let node = self.seen(index, position, lie, world)
+        if !node.isCut, node.phase != .up, question.isHTTP(to: self.rules.inventory.nodes[index]) {
+            return ProbeReport(target: name, facts: ProbeOrder.Question.refusedFacts)
+        }
         var facts = self.facts(of: index, asking: question, node, world)
         if let said, !node.isCut {
             switch question {

@@ -42,7 +42,10 @@ struct FixedReadings {
 
     private let comparands: Comparands
 
-    init(_ plan: Plan, _ binding: RunBinding) {
+    private let hasLabels: Bool
+
+    init(_ plan: Plan, _ binding: RunBinding, hasLabels: Bool) {
+        self.hasLabels = hasLabels
         let inventory = binding.inventory
         self.comparands = Comparands(binding)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
@@ -97,6 +100,9 @@ struct FixedReadings {
         var found = node.children.flatMap(self.read)
         if let field = Self.field(node), Self.constants.contains(field) {
             found.append("'\(field)', which is not varied")
+        }
+        if !self.hasLabels, let field = Self.field(node), field == "labels" || field == "rack" {
+            found.append("'\(field)', which simulated nodes do not have; pass '--config FILE'")
         }
         return found
     }

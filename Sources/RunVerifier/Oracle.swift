@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// Answers of programs and services that have no physics: every one that a condition of the plan can tell apart.
@@ -10,6 +11,8 @@ struct Oracle: Sendable {
     private let statuses: [Int64]
     private let webStatuses: [Int64]
     private let lags: [Int64]
+    /// Whether a condition can tell a refused HTTP connection from no answer.
+    private let triesRefusal: Bool
     private let readings: OracleReadings
     /// Its probe is answered by the state of the disks.
     private let fullDisk: KafkaAssumptions.FullDisk?
@@ -31,6 +34,7 @@ struct Oracle: Sendable {
         self.webStatuses =
             [200, 500] + Set(named).subtracting([200, 500]).filter { (200..<600).contains($0) }.sorted()
         self.lags = Self.lags(comparands.comparisons(of: ["lag_seconds", "lag_messages"]))
+        self.triesRefusal = comparands.reads(anyOf: ["answered"])
         self.readings = OracleReadings(comparands)
         self.texts = Self.texts(comparands.comparisons(of: Self.textFields), prints)
     }
@@ -111,7 +115,8 @@ struct Oracle: Sendable {
     func options(for question: ProbeOrder.Question) -> Int {
         switch question {
         case .ssh: self.asksAboutDisk(question) ? 1 : self.statuses.count + 1
-        case .http: self.webStatuses.count + 1
+        // Without a URL the target's own process accepts or refuses the connection.
+        case .http(let url, _, _): self.webStatuses.count + (self.triesRefusal && url != nil ? 2 : 1)
         case .kafka(let ask): ask.contains(.lag) ? self.lags.count : 1
         case .tls: self.readings.certificates.count + 1
         case .prometheus: self.readings.queries.count + 1
@@ -135,7 +140,7 @@ struct Oracle: Sendable {
             ]
         case .http:
             guard option < self.webStatuses.count else {
-                return nil
+                return option == self.webStatuses.count ? nil : ProbeOrder.Question.refusedFacts
             }
             return [
                 "answered": .bool(true), "status": .int(self.webStatuses[option]), "body": .string(text),
@@ -157,6 +162,7 @@ struct Oracle: Sendable {
     func text(_ option: Int, for question: ProbeOrder.Question) -> String {
         switch question {
         case .ssh: option < self.statuses.count ? "exit status \(self.statuses[option])" : "no answer"
+        case .http where option > self.webStatuses.count: "connection refused"
         case .http: option < self.webStatuses.count ? "status \(self.webStatuses[option])" : "no answer"
         case .kafka(let ask): ask.contains(.lag) ? "a lag of \(self.lags[option])" : ""
         case .tls: self.readings.certificates.text(option)

@@ -5,9 +5,8 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Which steps nobody comes to for want of a value that a proof does not vary.
 extension Plan {
-    /// The states behind decisions that were come to, as far as nobody came to them: another value may lead there.
+    /// The unreached states that follow these reached ones, directly or through other unreached states.
     func states(behind decisions: Set<StateID>, unlessAmong reached: Set<StepName>) -> Set<StateID> {
         var found: Set<StateID> = []
         var waiting: [StateID] = []

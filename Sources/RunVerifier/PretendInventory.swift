@@ -20,13 +20,7 @@ package enum PretendInventory {
         kafka: KafkaAssumptions = KafkaAssumptions()
     ) -> Inventory {
         var nodes: [Node] = []
-        let settings = plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.value) }
-        let values = Dictionary(settings, uniquingKeysWith: { first, _ in first })
-            .merging(parameters.map { ("parameters.\($0.key)", $0.value) }) { _, parameter in parameter }
-        let called = plan.states.flatMap { _, state in
-            if case .call(let action) = state.action { action.selections } else { [Selection]() }
-        }
-        for selection in plan.selections + called {
+        for (selection, values) in self.selections(of: plan, parameters: parameters) {
             let datacenter = selection.datacenter.map { self.text(of: $0, values) } ?? ""
             let role = selection.role ?? "host"
             let known = nodes.filter { $0.roles == [role] && (datacenter.isEmpty || $0.datacenter == datacenter) }
@@ -50,6 +44,96 @@ package enum PretendInventory {
             nodes: self.applying(kafka, to: nodes),
             services: self.services(of: plan)
         ).pretendingClusters(of: plan)
+    }
+
+    /// The configured nodes that the runbook selects, with their labels and ports.
+    ///
+    /// `counts` limits a selection to its first nodes; nodes that a parameter names come first.
+    package static func make(
+        for plan: Plan,
+        parameters: [String: Fact],
+        counts: [String: Int],
+        from configured: Inventory
+    ) -> Inventory {
+        let preferred = Set(parameters.values.map { NodeName($0.text) })
+        let all =
+            configured.nodes.filter { preferred.contains($0.name) }
+            + configured.nodes.filter { !preferred.contains($0.name) }
+        var chosen: Set<NodeName> = []
+        for (selection, values) in self.selections(of: plan, parameters: parameters) {
+            let datacenter = selection.datacenter.map { self.text(of: $0, values) }
+            let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
+            let names = selection.nodes.map { $0 + computed }
+            let selected = all.filter { node in
+                (selection.role.map(node.roles.contains) ?? true) && (datacenter.map { $0 == node.datacenter } ?? true)
+                    && (names?.contains(node.name) ?? true)
+            }
+            chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
+        }
+        var inventory = Inventory(
+            clusterName: configured.clusterName,
+            clusterID: configured.clusterID.isEmpty ? "pretended-id" : configured.clusterID,
+            nodes: configured.nodes.filter { chosen.contains($0.name) }.map(self.modelled),
+            services: self.services(of: plan)
+        )
+        inventory.clusters = configured.clusters
+        return inventory.pretendingClusters(of: plan)
+    }
+
+    /// Replaces a node's services and monitors with those that the model has for its roles.
+    private static func modelled(_ configured: Node) -> Node {
+        var node = configured
+        let roles = ["zookeeper", "kafka_broker", "kraft_controller"].filter(node.roles.contains)
+        node.services = []
+        node.monitors = nil
+        node.monitor = configured.allMonitors.isEmpty ? nil : self.node(node.name, roles.first ?? "", "").monitor
+        if roles == ["kafka_broker", "kraft_controller"], node.monitor != nil {
+            node.monitors = [
+                NodeMonitor(name: "broker", probe: .tcp(port: "broker")),
+                NodeMonitor(name: "controller", probe: .kafka(ask: [.quorum])),
+            ]
+        }
+        return node
+    }
+
+    private typealias BoundSelection = (selection: Selection, values: [String: Fact])
+
+    /// The selections of the runbook and of those that it calls, each with the values that its templates read.
+    private static func selections(of plan: Plan, parameters: [String: Fact]) -> [BoundSelection] {
+        let settings = plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.value) }
+        let values = Dictionary(settings, uniquingKeysWith: { first, _ in first })
+            .merging(parameters.map { ("parameters.\($0.key)", $0.value) }) { _, parameter in parameter }
+        let lists = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
+        return plan.selections.map { ($0, values) } + lists.flatMap { self.calledSelections(in: $0, of: plan, values) }
+    }
+
+    private static func calledSelections(
+        in region: RegionID,
+        of plan: Plan,
+        _ values: [String: Fact]
+    ) -> [BoundSelection] {
+        plan[region].states.flatMap { state -> [BoundSelection] in
+            var inner = values
+            var own: [BoundSelection] = []
+            if case .call(let call) = state.action {
+                for parameter in call.parameters {
+                    let argument = call.arguments.first { $0.name == parameter.name }
+                    let value = argument.map { self.value(of: $0.value.cel, values) } ?? parameter.defaultValue
+                    inner["parameters.\(parameter.name)"] = value ?? values["parameters.\(parameter.name)"]
+                }
+                own = call.selections.map { ($0, inner) }
+            }
+            return own + state.action.regions.flatMap { self.calledSelections(in: $0, of: plan, inner) }
+                + (state.undo.map { self.calledSelections(in: $0, of: plan, values) } ?? [])
+        }
+    }
+
+    /// The value of a string literal, a parameter or a setting.
+    private static func value(of expression: CELExpression, _ values: [String: Fact]) -> Fact? {
+        if case .literal(.string(let text)) = expression.root.kind {
+            return .string(text)
+        }
+        return expression.referencedPaths.first.flatMap { $0.path.count > 1 ? values["\($0.root).\($0.path[1])"] : nil }
     }
 
     /// Keeps the quorum that the mode has, and adds it if the runbook does not select it.
@@ -96,7 +180,7 @@ package enum PretendInventory {
         case "kraft_controller":
             node.ports = ["controller": 9093]
             node.monitor = .kafka(ask: [.quorum])
-        default: node.ports = [:]
+        default: node.monitor = .tcp(port: "main")
         }
         return node
     }
@@ -116,10 +200,7 @@ package enum PretendInventory {
         template.cel.parts.map { part -> String in
             switch part {
             case .literal(let text): return text
-            case .expression(let interpolation):
-                return interpolation.expression.referencedPaths.first.flatMap { reference -> String? in
-                    reference.path.count > 1 ? values["\(reference.root).\(reference.path[1])"]?.text : nil
-                } ?? ""
+            case .expression(let interpolation): return self.value(of: interpolation.expression, values)?.text ?? ""
             }
         }.joined()
     }

@@ -22,6 +22,7 @@ extension VerificationReport {
             switch item.verdict {
             case .holds: lines.append("✓ \(item.text)")
             case .open: lines.append("? \(item.text): the search ended before it could tell")
+            case .notChecked(let reason): lines.append("? \(item.text): not checked: \(reason)")
             case .narrowed(let reason): lines.append("· \(item.text), but for \(reason)")
             case .vacuous(let reason): lines.append("· \(item.text): nothing is proved, for \(reason)")
             case .violated(let reason, let trace):
@@ -86,6 +87,12 @@ extension VerificationReport {
             )
         }
         lines += self.untried.map { "untried   \($0)" }
+        for (index, gap) in self.gaps.enumerated() {
+            lines.append("unchecked \(gap.reason)")
+            if self.gaps.dropFirst(index + 1).first?.help != gap.help {
+                lines.append("help      \(gap.help)")
+            }
+        }
         if !self.exploration.isComplete {
             lines.append("limit     \(self.whereItEnded)")
             lines.append("          \(self.whatBlewUp)")
@@ -136,8 +143,9 @@ extension VerificationReport {
         guard open == 0 else {
             return "\(plan.runbook): \(open) of \(self.items.count) properties could not be decided"
         }
-        guard !self.hasGap else {
-            return "\(plan.runbook): not proved: nothing is violated, and there are ways that could not be tried"
+        guard self.isProved else {
+            let count = self.items.count { if case .notChecked = $0.verdict { true } else { false } }
+            return "\(plan.runbook): not proved: \(count) of \(self.items.count) properties were not checked"
         }
         let vacuous = self.items.count { if case .vacuous = $0.verdict { true } else { false } }
         let rest = vacuous == 0 ? "" : "; of \(vacuous) nothing is proved"
@@ -188,6 +196,7 @@ extension VerificationReport {
             JSONMember("longest_in_doubt_ms", inDoubt == PlanPreview.endless ? .null : .int(inDoubt.count)),
             JSONMember("dominating_step", self.dominating.map { .string($0.text) } ?? .null),
             JSONMember("untried", .array(self.untried.map { .string($0) })),
+            JSONMember("not_checked", .array(self.gaps.map(\.json))),
             JSONMember("properties", .array(self.items.map(\.json))),
         ])
     }
@@ -219,6 +228,9 @@ extension VerificationReport.Item {
         switch self.verdict {
         case .holds: members.append(JSONMember("verdict", .string("holds")))
         case .open: members.append(JSONMember("verdict", .string("open")))
+        case .notChecked(let reason):
+            members.append(JSONMember("verdict", .string("not_checked")))
+            members.append(JSONMember("reason", .string(reason)))
         case .narrowed(let reason):
             members.append(JSONMember("verdict", .string("narrowed")))
             members.append(JSONMember("reason", .string(reason)))
@@ -234,6 +246,15 @@ extension VerificationReport.Item {
             }
         }
         return .object(members)
+    }
+}
+
+extension CoverageGaps.Gap {
+    fileprivate var json: JSON {
+        .object([
+            JSONMember("step", .string(self.state.step.text)), JSONMember("line", .int(Int64(self.state.place.line))),
+            JSONMember("reason", .string(self.reason)), JSONMember("help", .string(self.help)),
+        ])
     }
 }
 

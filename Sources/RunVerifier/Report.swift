@@ -12,9 +12,11 @@ package struct VerificationReport: Sendable {
         case violated(reason: String, Trace?)
         /// The search ended before it could tell.
         case open
-        /// It holds but for this, which other parameters may need, or a cluster in more trouble than can be pretended.
+        /// The search did not exercise something that the property depends on.
+        case notChecked(reason: String)
+        /// It holds except at steps that are excused.
         case narrowed(reason: String)
-        /// Nothing speaks against it, because nothing that it is about ever happens, or nothing that would put it to the test.
+        /// Everything that would test it is excused.
         case vacuous(reason: String)
     }
 
@@ -44,8 +46,8 @@ package struct VerificationReport: Sendable {
     /// Ways that conditions never went; empty where the search did not come to its end.
     package var untried: [String]
     let hasBrokers: Bool
-    /// Whether the real world may go a way that the pretend one cannot, with the very values that were given.
-    private(set) var hasGap = false
+    /// The steps that the search did not exercise and that are not excused.
+    let gaps: [CoverageGaps.Gap]
 
     package init(_ verification: Verification, _ exploration: Exploration) {
         let plan = verification.binding.plan
@@ -73,54 +75,79 @@ package struct VerificationReport: Sendable {
                 verdict: Self.verdict(on: property, at: index, vacuity, time)
             )
         }
+        let exemptions = Exemptions(vacuity.plan, verification)
+        let coverage = CoverageGaps(vacuity, exemptions, isConfigured: verification.assumptions.isConfigured)
+        self.gaps = exploration.isComplete ? coverage.open : []
         let kafkaProperties = KafkaHarm(verification.binding, verification.rules).properties
         self.items += (Property.builtIn + kafkaProperties).map { property in
-            Item(
-                property: property,
-                text: property.text,
-                verdict: Self.verdict(
-                    on: property,
-                    verification.binding,
-                    vacuity,
-                    hasMode: verification.assumptions.kafka.mode != nil
-                )
-            )
+            let verdict =
+                property == .everyStepCanBeReached
+                ? Self.reachability(coverage, vacuity, hasChoices: exemptions.hasChoices)
+                : Self.verdict(property, exploration)
+            return Item(property: property, text: property.text, verdict: verdict)
         }
-        self.qualify(by: vacuity, verification)
+        self.qualify(by: vacuity, coverage, exemptions, verification)
     }
 
-    /// Takes back what holds only for want of trying.
-    private mutating func qualify(by vacuity: Vacuity, _ verification: Verification) {
-        let fixed = vacuity.fixedReadings(of: verification.binding)
+    /// Withdraws the verdicts that rest on paths which the search did not try.
+    private mutating func qualify(
+        by vacuity: Vacuity,
+        _ coverage: CoverageGaps,
+        _ exemptions: Exemptions,
+        _ verification: Verification
+    ) {
+        let fixed = vacuity.fixedReadings(of: verification)
         self.untried += fixed
         let isNarrowed = !fixed.isEmpty || !self.exploration.decisions.cutShort.isEmpty
-        self.hasGap = isNarrowed
         for (index, item) in self.items.enumerated() {
-            if item.property == .everyStepCanBeReached, isNarrowed, case .violated(let reason, _) = item.verdict {
-                self.items[index].verdict = .vacuous(reason: "something is untried, and else \(reason)")
-            }
-            guard case .holds = item.verdict else {
-                continue
-            }
-            let bypasses = vacuity.bypasses(of: item.property)
-            if item.property == .everyPathEnds, let boundless = self.boundless {
-                self.items[index].verdict = .violated(reason: boundless, nil)
-            } else if let first = bypasses.first {
-                self.items[index].verdict = .vacuous(reason: first.reason)
-                self.hasGap = self.hasGap || bypasses.contains { !vacuity.foregone.contains($0.id) }
-            } else if isNarrowed {
-                self.items[index].verdict = .narrowed(reason: "what is untried")
+            switch item.verdict {
+            case .violated(let reason, _) where item.property == .everyStepCanBeReached && isNarrowed:
+                self.items[index].verdict = .notChecked(reason: reason)
+            case .holds where item.property == .everyPathEnds && self.boundless != nil:
+                self.items[index].verdict = .violated(reason: self.boundless ?? "", nil)
+            case .holds, .vacuous, .narrowed:
+                let subjects = PropertySubjects(of: item.property, in: vacuity.plan, verification.rules)
+                let verdict = Self.qualified(item, subjects, vacuity, coverage, exemptions)
+                if case .notChecked = verdict {
+                    self.items[index].verdict = verdict
+                } else {
+                    self.items[index].verdict = isNarrowed ? .notChecked(reason: "see 'untried' below") : verdict
+                }
+            case .violated, .open, .notChecked: break
             }
         }
+    }
+
+    private static func qualified(
+        _ item: Item,
+        _ subjects: PropertySubjects,
+        _ vacuity: Vacuity,
+        _ coverage: CoverageGaps,
+        _ exemptions: Exemptions
+    ) -> Verdict {
+        // A path through any gap may lead on to the property's steps.
+        if subjects.dependsOnPaths, let first = coverage.open.first {
+            return .notChecked(reason: (coverage.open.first { subjects.states.contains($0.id) } ?? first).summary)
+        }
+        guard case .holds = item.verdict else {
+            return item.verdict
+        }
+        let bypasses = vacuity.bypasses(of: item.property)
+        if let open = bypasses.first(where: { !exemptions.isExcused($0.part) }) {
+            return .notChecked(reason: open.reason + (exemptions.defaultsHelp(for: open.part).map { "; \($0)" } ?? ""))
+        }
+        let excused = coverage.excused.filter { subjects.states.contains($0.id) }.map(\.name)
+        let exceptions = excused + bypasses.prefix(1).map { _ in "a branch" }
+        return exceptions.isEmpty
+            ? .holds : .narrowed(reason: "\(exceptions.joined(separator: ", ")), which the given values rule out")
     }
 
     package var isProved: Bool {
-        !self.hasGap
+        self.gaps.isEmpty
             && self.items.allSatisfy { item in
                 switch item.verdict {
-                // Who did not expect it hears of it by 'every step can be reached'.
                 case .holds, .narrowed, .vacuous: true
-                case .violated, .open: false
+                case .violated, .open, .notChecked: false
                 }
             }
     }
@@ -138,7 +165,8 @@ package struct VerificationReport: Sendable {
                 return .violated(reason: time.reason, nil)
             }
             guard let length = time.inDoubt, length > limit else {
-                return .holds
+                // An incomplete search may have missed a step that can be left in doubt.
+                return exploration.isComplete ? .holds : .open
             }
             return .violated(
                 reason: "a run that waits for a person to settle a doubt \(TimeBound.words(inDoubt: length))",
@@ -162,46 +190,36 @@ package struct VerificationReport: Sendable {
         }
     }
 
-    private static func verdict(
-        on property: Property,
-        _ binding: RunBinding,
+    /// The verdict on "every step can be reached".
+    private static func reachability(
+        _ coverage: CoverageGaps,
         _ vacuity: Vacuity,
-        hasMode: Bool
+        hasChoices: Bool
     ) -> Verdict {
-        let (plan, exploration) = (vacuity.plan, vacuity.exploration)
-        guard property == .everyStepCanBeReached else {
-            return self.verdict(property, exploration)
+        func names(_ gaps: [CoverageGaps.Gap]) -> String {
+            gaps.map(\.name).joined(separator: ", ")
         }
-        let missing = plan.states.filter { !exploration.reached.contains($0.state.step) }
-        let idle = vacuity.idle
-        guard !missing.isEmpty || !idle.isEmpty else {
+        let open = coverage.open.filter { $0.kind != .neverSucceeded }
+        guard !open.isEmpty || !coverage.excused.isEmpty else {
             return .holds
         }
-        guard exploration.isComplete else {
+        guard vacuity.exploration.isComplete else {
             return .open
         }
-        func names(_ states: [(id: StateID, state: PlanState)]) -> String {
-            states.map { "'\($0.state.step)' (line \($0.state.place.line))" }.joined(separator: ", ")
-        }
-        // One value of a parameter may leave out what another one needs.
-        // So may one mode of Kafka.
-        let isNarrowed = hasMode || plan.parameters.contains { binding.parameters[$0.name] != $0.defaultValue }
-        let excused = plan.states(behind: vacuity.foregone, unlessAmong: exploration.reached)
-        let unreached = missing.filter { !isNarrowed && !excused.contains($0.id) && !$0.state.action.isWayOut }
-        let undecided = idle.filter { !isNarrowed && !vacuity.foregone.contains($0.id) }
-        guard !unreached.isEmpty || !undecided.isEmpty else {
-            let isAboutActs = (missing + idle).contains { vacuity.changes($0.state) }
+        guard let first = open.first else {
+            let isAboutActs = coverage.excused.contains { vacuity.changes($0.state) }
             let gap = isAboutActs ? "; nothing is proved of what is done there" : ""
-            return .narrowed(reason: names(missing + idle) + gap)
+            return .narrowed(reason: names(coverage.excused) + gap)
         }
+        // Another value, mode or cluster may reach the step, so it is not known to be unreachable.
+        let dead = open.filter { !hasChoices && !$0.isDueToDefaults && $0.kind != .neverUndone }
+        guard !dead.isEmpty else {
+            return .notChecked(reason: first.summary + (open.count > 1 ? ", and \(open.count - 1) more below" : ""))
+        }
+        let (unreached, undecided) = (dead.filter { $0.kind == .unreached }, dead.filter { $0.kind == .idle })
         var reasons = unreached.isEmpty ? [] : ["no path comes to \(names(unreached))"]
         if !undecided.isEmpty {
             reasons.append("no path decides an act of \(names(undecided)): nothing is proved of it")
-        }
-        if Comparands(binding).reads(anyOf: Oracle.textFields) {
-            reasons.append(
-                "where that depends on what a program prints, 'assume: { prints: [...] }' says what it may be"
-            )
         }
         return .violated(reason: reasons.joined(separator: "; "), nil)
     }

@@ -49,9 +49,17 @@ extension SearchPart {
         }
         let outlook = self.worlds.outlook(of: state.world)
         let readNodes = self.setting.rules.seen(by: place.readNodes, whileStarting: outlook.starting)
-        self.addChanges(outlook.progress, seenBy: readNodes, price, state, place)
-        if !place.isOver, Luck.isCovered(price + Luck.fault, limits) {
-            self.addChanges(outlook.faults, seenBy: readNodes, price + Luck.fault, state, place)
+        let faultsLeft = place.isOver ? 0 : self.setting.assumptions.faults - Int(Luck(packed: price).faults)
+        // A change that no step reads now can be postponed, unless it could precede one that is read: the ISR and the list
+        // of brokers depend on which of the two comes first.
+        let kafka = place.ordersKafka ? self.setting.kafkaNodes : 0
+        let ordered = readNodes & kafka == 0 ? readNodes : readNodes | kafka
+        let hasReadProgress = outlook.progress.contains { self.worlds.changes[$0].seenBy & readNodes & kafka != 0 }
+        let progressNodes = hasReadProgress || faultsLeft > 0 ? ordered : readNodes
+        self.addChanges(outlook.progress, seenBy: progressNodes, price, state, place)
+        if faultsLeft > 0 {
+            let faultNodes = hasReadProgress || faultsLeft > 1 ? ordered : readNodes
+            self.addChanges(outlook.faults, seenBy: faultNodes, price + Luck.fault, state, place)
         }
     }
 

@@ -39,6 +39,8 @@ struct SearchPart: Sendable {
         var looks: Int
         var edges: Int
         var readNodes: UInt16
+        /// Whether a later step can tell in which order brokers and quorum nodes changed.
+        var ordersKafka: Bool
         /// What of the world can still matter to it.
         var keeping: Int
         var isOver: Bool
@@ -419,6 +421,7 @@ struct SearchPart: Sendable {
             looks: self.looks.count,
             edges: self.edges.count,
             readNodes: card.readNodes,
+            ordersKafka: card.ordersKafka,
             keeping: self.worlds.keeping(card.keeps),
             isOver: card.outcome != nil
         )
@@ -444,6 +447,9 @@ struct SearchPart: Sendable {
         }
         for case .act(let act) in desk.asks where self.seenActs.insert(act.step).inserted {
             self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
+            if act.step.isUndo {
+                self.decisions.undone.insert(places.step(act.step))
+            }
             if act.isBesideTheNode(in: self.setting.binding.inventory) {
                 self.decisions.otherServices.formUnion(act.services(in: self.setting.binding.inventory).map(\.name))
             }

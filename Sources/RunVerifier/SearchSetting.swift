@@ -29,6 +29,10 @@ final class SearchSetting: Sendable {
     private let selections: [String: UInt16]
     /// States that ask how partitions are replicated, or may wipe a replica.
     private let asksReplication: Set<StateID>
+    /// Those, and states that ask a broker anything.
+    private let asksMetadata: Set<StateID>
+    /// Brokers and quorum nodes, a bit each: Kafka's metadata depends on the order in which they change.
+    let kafkaNodes: UInt16
     /// States that start, stop or wipe members.
     private let touchesMembers: Set<StateID>
     /// Whether a property is judged on the world rather than on what the run knows.
@@ -52,8 +56,15 @@ final class SearchSetting: Sendable {
             ($0.name, rules.mask(desk.machine.nodes(selectedBy: $0.name).compactMap { rules.index(of: $0) }))
         }
         self.selections = Dictionary(names) { first, _ in first }
-        self.asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
-            .union(binding.plan.states.filter { $0.state.action.asksReplication }.map(\.id))
+        let asksReplication = Self.touching(rules.brokers.map(rules.name), by: [.wipes], binding)
+            .union(
+                binding.plan.states.filter { $0.state.action.kafkaQuestions?.contains(.replication) == true }.map(\.id)
+            )
+        self.asksReplication = asksReplication
+        self.asksMetadata = asksReplication.union(
+            binding.plan.states.filter { $0.state.action.kafkaQuestions.map { $0 != [.quorum] } ?? false }.map(\.id)
+        )
+        self.kafkaNodes = rules.brokers.isEmpty ? 0 : rules.mask(rules.brokers + rules.members + rules.controllers)
         self.touchesMembers = Self.touching(
             rules.members.map(rules.name),
             by: [.starts, .stops, .restarts, .wipes],
@@ -94,6 +105,11 @@ final class SearchSetting: Sendable {
         let target = act.target.flatMap(self.rules.index).map { [$0] } ?? []
         let nodes = self.rules.neighbours(of: target, asksCluster: false)
         return act.effectClass.takesDown && !self.asksReplication.isEmpty ? self.rules.everything(behind: nodes) : nodes
+    }
+
+    /// Whether a step ahead depends on which brokers are listed or in sync.
+    func readsMetadata(from live: PlanRelevance.Live) -> Bool {
+        !self.asksMetadata.isDisjoint(with: live.states)
     }
 
     func fingerprint(of desk: Desk) -> StateFingerprint {
@@ -171,7 +187,7 @@ final class SearchSetting: Sendable {
 }
 
 extension PlanAction {
-    fileprivate var asksReplication: Bool {
+    fileprivate var kafkaQuestions: [KafkaQuestion]? {
         let probe: ProbeSpecification? =
             switch self {
             case .probe(let action): action.probe
@@ -180,6 +196,6 @@ extension PlanAction {
             case .request(let action): action.verify?.probe
             case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
             }
-        return if case .kafka(let ask) = probe { ask.contains(.replication) } else { false }
+        return if case .kafka(let ask) = probe { ask } else { nil }
     }
 }

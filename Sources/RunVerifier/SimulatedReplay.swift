@@ -129,6 +129,10 @@ struct SimulatedReplay {
         guard case .look(_, let order) = ask else {
             return ProbeReport(target: node, facts: self.world.observedFacts(of: node))
         }
+        let configured = self.setting.assumptions.isConfigured ? self.setting.binding.inventory[node] : nil
+        if let facts = configured.flatMap({ order.question.missingPortFacts(on: $0) }) {
+            return ProbeReport(target: node, facts: facts)
+        }
         switch order.question {
         case .ssh, .http, .tls, .prometheus, .dns, .jmx, .kubernetes: return said
         case .tcp, .zookeeper, .kafka:

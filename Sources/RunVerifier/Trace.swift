@@ -160,13 +160,17 @@ extension Verification {
     /// The proof that looking steps up is as good as taking them: ways of the search, walked again by a fresh machine in a fresh world, and by
     /// another in the simulator's.
     ///
-    /// - Parameter stride: the ways to every so many states are walked.
+    /// - Parameters:
+    ///   - stride: the ways to every so many states are walked.
+    ///   - limit: The stride grows so that about this many states are compared at most.
     /// - Returns: how many ways were walked, and in words those that did not go as in the search.
-    package func walkedAgain(every stride: Int) -> (ways: Int, differing: [String]) {
+    package func walkedAgain(every stride: Int, atMost limit: Int = .max) -> (ways: Int, differing: [String]) {
         let explorer = self.explored()
         let builder = TraceBuilder(explorer)
+        let states = explorer.states
+        let stride = max(stride, states.count / limit)
         var (ways, differing) = (0, [String]())
-        for (number, state) in explorer.states.enumerated() where number % stride == 0 {
+        for (number, state) in states.enumerated() where number % stride == 0 {
             ways += 1
             differing += builder.difference(onTheWayTo: state).map { [$0] } ?? []
         }

@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// A run and a world, moved together as the search moved them, without any of its tables.
@@ -212,6 +213,7 @@ struct TraceReplay {
             let options = oracle.options(for: order.question)
             let ways = oracle.combinations(for: order.question, targets: order.targets.count)
             var rest = variant % ways
+            let world = self.world
             let hasText = oracle.hasText(order.question)
             if !hasText, variant >= ways {
                 self.say("partitions are being reassigned", line: self.openLine, importance: 3)
@@ -219,6 +221,11 @@ struct TraceReplay {
             let text = variant < ways || !hasText ? "" : ", and says '\(oracle.texts[variant / ways])'"
             let words = (targets.isEmpty ? ["the answer"] : targets.map(\.text)).map { name in
                 defer { rest /= options }
+                if let index = rules.index(of: NodeName(name)), !world[index].isCut, world[index].phase != .up,
+                    order.question.isHTTP(to: rules.inventory.nodes[index])
+                {
+                    return "\(name): connection refused"
+                }
                 return "\(name): \(oracle.text(rest % options, for: order.question))"
             }
             if options > 1 {

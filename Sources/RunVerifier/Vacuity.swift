@@ -9,21 +9,10 @@ import RunVocabulary
 struct Vacuity {
     let plan: Plan
     let exploration: Exploration
-    /// The steps at which parameters and settings alone decide a way, whatever happens in the run.
-    let foregone: Set<StateID>
 
     init(_ verification: Verification, _ exploration: Exploration) {
         self.plan = StepPlaces(verification.binding.plan).plan
         self.exploration = exploration
-        self.foregone = verification.preview.foregone
-    }
-
-    /// Steps that were come to and would change something, and never did.
-    var idle: [(id: StateID, state: PlanState)] {
-        self.plan.states.filter { _, state in
-            self.exploration.reached.contains(state.step) && self.changes(state)
-                && !self.exploration.acting.contains(state.step)
-        }
     }
 
     /// The ways that conditions never went, in words.
@@ -34,23 +23,25 @@ struct Vacuity {
     }
 
     /// The steps that were come to and decide by what the pretend world does not vary, in words.
-    func fixedReadings(of binding: RunBinding) -> [String] {
-        let readings = FixedReadings(self.plan, binding)
+    func fixedReadings(of verification: Verification) -> [String] {
+        let readings = FixedReadings(self.plan, verification.binding, hasLabels: verification.assumptions.isConfigured)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
             readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) decides by \($0)" }
         }
     }
 
     /// The steps with a way that was never tried and passes by what a property rests on: it may hold only in the pretend world.
-    func bypasses(of property: Property) -> [(id: StateID, reason: String)] {
-        self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.compactMap { id, state in
+    func bypasses(of property: Property) -> [(part: StaticPaths.Part, reason: String)] {
+        self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
+            var found: [(part: StaticPaths.Part, reason: String)] = []
             if self.rests(property, on: state), self.exploration.decisions.isNeverSkipped(state) {
-                return (id, "'\(state.step)' has a 'when', and was skipped on no path that was tried")
+                found.append((.skip(id), "'\(state.step)' has a 'when', and was skipped on no path that was tried"))
             }
-            let branch = self.exploration.decisions.untakenBranches(of: state).first {
-                self.mayBreak(property, from: id, to: $0.next)
+            for (next, how) in self.exploration.decisions.untakenBranches(of: state)
+            where self.mayBreak(property, from: id, to: next) {
+                found.append((.branch(id, next), "'\(state.step)' was left \(how) on no path that was tried"))
             }
-            return branch.map { (id, "'\(state.step)' was left \($0.how) on no path that was tried") }
+            return found
         }
     }
 
@@ -155,7 +146,7 @@ extension PlanState {
 
 extension PlanProperty {
     /// The steps at whose acts it is judged; one that is judged at the end or all the time has none.
-    fileprivate var judgedSteps: [StepName] {
+    var judgedSteps: [StepName] {
         switch self {
         case .neverStep(let step, _), .neverInTruth(let step, _), .before(_, let step), .afterInDoubt(let step, _):
             [step]

@@ -202,8 +202,7 @@ package struct Verification: Sendable {
             }
             switch kind {
             case .member: return [.up, .down, .lost, .cut]
-            case .broker: return [.up, .down, .cut]
-            case .host: return rules.controllers.contains(index) ? [.up, .down, .cut] : [.up, .cut]
+            case .broker, .host: return [.up, .down, .cut]
             }
         }
         // The states of a single node override those of its selection.

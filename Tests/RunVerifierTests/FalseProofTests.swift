@@ -216,7 +216,7 @@ import Testing
         let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
         #expect(report.untried.first == "'ask' (line 8) is never skipped")
         #expect(!report.isProved)
-        #expect(report.items.contains { if case .vacuous = $0.verdict { $0.text == Self.approved } else { false } })
+        #expect(report.notChecked.contains(Self.approved))
     }
 
     @Test func `a branch that is never taken is named`() throws {

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Foundation
 import RunCore
 import RunPlan
 import RunVerifier
@@ -14,7 +13,7 @@ import Testing
 @Suite struct GeneratedMutantTests {
     /// All of them take minutes; `make torture` tries them all, and every run of the tests these few.
     static let runbooks =
-        ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] == nil
+        !Prover.isExhaustive
         ? ["cascade_failure", "rolling_restart_zookeeper", "zookeeper_member_lost"]
         : [
             "broker_disk_full", "cascade_failure", "kraft_quorum_loss", "multi_dc_failback", "multi_dc_failover",

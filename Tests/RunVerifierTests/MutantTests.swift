@@ -173,7 +173,8 @@ import Testing
     static func prover(_ runbook: String) -> Prover {
         switch runbook {
         case self.zookeeper: Prover(nodes: ["brokers": 1], begin: ["ensemble": [.down, .lost, .cut]])
-        case self.cascade: Prover(nodes: ["brokers": 4], begin: ["brokers": [.up, .down]])
+        case self.cascade:
+            Prover(nodes: ["brokers": 4, "ensemble": 1, "controllers": 1], begin: ["brokers": [.up, .down]])
         case self.controllers: Prover(nodes: ["brokers": 1])
         case self.roll, self.missed, self.disk: Prover(nodes: ["ensemble": 1, "controllers": 1])
         default: Prover(nodes: ["primary_brokers": 1, "secondary_brokers": 1])
@@ -197,7 +198,13 @@ import Testing
         #expect(report.exploration.isComplete)
     }
 
-    // What a user sees who asks for nothing in particular.
+    /// The clusters for the largest proofs; `make torture` proves them with the default sizes.
+    private static let smallClusters: [String: [String: Int]] = [
+        cascade: ["ensemble": 1, "controllers": 1], roll: ["ensemble": 1, "controllers": 1],
+        missed: ["ensemble": 1, "controllers": 1], disk: ["ensemble": 1, "controllers": 1, "brokers": 2],
+        zookeeper: ["brokers": 1], controllers: ["brokers": 1],
+    ]
+
     @Test(arguments: [
         "broker_disk_full", "cascade_failure", "consumer_lag", "kraft_quorum_loss", "multi_dc_failback",
         "multi_dc_failover", "restart_service", "rolling_restart_kafka", "rolling_restart_zookeeper",
@@ -207,8 +214,9 @@ import Testing
     func `the shipped runbooks are proved with a fault, a wrong answer and a death of the engine`(
         runbook: String
     ) throws {
-        let report = try Prover(faults: 1, lies: 1, crashes: 1).report(on: Prover.shipped(runbook))
-        #expect(report.isProved, "\(report.violated)")
+        let nodes = Prover.isExhaustive ? [:] : Self.smallClusters[runbook] ?? [:]
+        let report = try Prover(faults: 1, lies: 1, crashes: 1, nodes: nodes).report(on: Prover.shipped(runbook))
+        #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
     }
 
     // With as many brokers as replicas, one that comes back leaves every partition under-replicated: that must not look like no progress.

@@ -14,10 +14,15 @@ struct Prover {
         let description: String
     }
 
+    /// Whether `make torture` is running, which uses full-size clusters and more samples.
+    static let isExhaustive = ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] != nil
+
     var nodes: [String: Int] = [:]
     /// What is said of parameters; the others have their defaults.
     var parameters: [String: Fact] = [:]
     var assumptions: Assumptions
+    /// The nodes of a configuration, instead of simulated ones.
+    var configured: [Node]?
 
     init(
         faults: Int = 0,
@@ -63,13 +68,18 @@ struct Prover {
             parameters[parameter.name] =
                 self.parameters[parameter.name] ?? parameter.defaultValue ?? .string("zk1")
         }
-        let inventory = PretendInventory.make(
-            for: plan,
-            parameters: parameters,
-            counts: self.nodes,
-            kafka: self.assumptions.kafka
-        )
+        let real = self.configured.map { Inventory(clusterName: "real", clusterID: "", nodes: $0, services: []) }
+        let inventory =
+            real.map { PretendInventory.make(for: plan, parameters: parameters, counts: self.nodes, from: $0) }
+            ?? PretendInventory.make(
+                for: plan,
+                parameters: parameters,
+                counts: self.nodes,
+                kafka: self.assumptions.kafka
+            )
         var assumptions = self.assumptions
+        assumptions.isConfigured = real != nil
+        assumptions.givenValues.formUnion(self.parameters.keys.map { "parameters.\($0)" })
         // Without them there is nothing to prove of some acts; the rest is for each test to say.
         assumptions.prints += plan.assumptions?.prints ?? []
         return try Verification(plan, parameters: parameters, inventory: inventory, assumptions: assumptions)
@@ -107,6 +117,11 @@ extension VerificationReport {
     /// The texts of the properties that do not hold.
     var violated: [String] {
         self.items.compactMap { if case .violated = $0.verdict { $0.text } else { nil } }
+    }
+
+    /// The texts of the properties that were not checked.
+    var notChecked: [String] {
+        self.items.compactMap { if case .notChecked = $0.verdict { $0.text } else { nil } }
     }
 
     func trace(of text: String) -> Trace? {

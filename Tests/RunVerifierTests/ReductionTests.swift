@@ -94,6 +94,26 @@ import Testing
         }
     }
 
+    // Goal: a fault that no step reads yet is also tried before a change that a step does read.
+    // Method: the wipe of kafka1 loses data only if kafka2 has left the ISR, so kafka2 must fail before the probed or stopped node.
+    @Test(arguments: [
+        (2, "probe: { targets: '[brokers[0]]', tcp: { port: broker } }", "!steps.first.results[0].open"),
+        (2, "probe: { targets: '[brokers[0]]', http: { port: broker } }", "!steps.first.results[0].answered"),
+        (2, "probe: { targets: ensemble, zookeeper: { ask: [srvr] } }", "!steps.first.results[0].answered"),
+        (1, "run: { targets: ensemble, service: zookeeper, do: stop }", "steps.first.succeeded"),
+    ])
+    func `the order of faults that decides the ISR is kept`(faults: Int, first: String, condition: String) throws {
+        let steps = """
+              - { id: first, \(first) }
+              - { id: wipe, when: "\(condition)", run: { targets: "[brokers[0]]", command: [wipe], effect: wipes } }
+            """
+        let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
+        let prover = Prover(faults: faults, nodes: ["ensemble": 1, "brokers": 2], begin: ["ensemble": [.up]])
+        let report = try prover.report(on: text)
+        #expect(report.violated.contains(Property.noDataIsLostByUs.text) && report.areTracesReal)
+        try Self.compare(prover, Prover.plan(text), first)
+    }
+
     // Goal: what can be proved of the shipped runbooks with so much bad luck stays small enough to be proved.
     // Method: a search may go a fifth further than it must, and ask the machine a fifth more often.
     @Test(arguments: [

@@ -41,8 +41,8 @@ import Testing
         #expect(report.violated == ["every step can be reached"])
         let shown = try Self.shown(text)
         #expect(shown.contains("no path decides an act of 'halt' (line 12): nothing is proved of it"), "\(shown)")
-        #expect(shown.contains("'assume: { prints: [...] }' says what it may be"))
-        #expect(shown.contains("· 'which' before 'halt': nothing is proved, for no path decides an act of 'halt'"))
+        #expect(shown.contains("give an example with '--prints TEXT' or 'assume: { prints: [...] }'"))
+        #expect(shown.contains("? 'which' before 'halt': not checked: 'halt' (line 12) never sent its command"))
     }
 
     @Test func `what a program may print can be assumed, and then its harm is found`() throws {

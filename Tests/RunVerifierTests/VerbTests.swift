@@ -278,9 +278,10 @@ import Testing
         prover.assumptions.faults = 1
         prover.assumptions.lies = 1
         prover.assumptions.crashes = 1
-        prover.assumptions.stateLimit = 20_000
-        let found = try prover.verification(of: Prover.shipped(runbook)).walkedAgain(every: stride)
-        #expect(found.ways > 200)
+        prover.assumptions.stateLimit = Prover.isExhaustive ? 20_000 : 6_000
+        let verification = try prover.verification(of: Prover.shipped(runbook))
+        let found = verification.walkedAgain(every: stride, atMost: Prover.isExhaustive ? .max : 60)
+        #expect(found.ways > (Prover.isExhaustive ? 200 : 40))
         #expect(found.differing.first == nil)
     }
 

@@ -8,6 +8,7 @@ import RunCore
 import RunPlan
 import RunVerifier
 import RunVocabulary
+import SelfhealConfiguration
 
 struct Verify: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,8 +18,8 @@ struct Verify: ParsableCommand {
             Every state that the runbook can reach in a pretend world is explored, with the machine that carries runs out. No host is \
             reached. What is found holds within the assumptions that the report states, for clusters of the sizes it states.
 
-            Exit status: 0 when everything is proved within the bounds; 1 when something is violated, or the search reached its limit \
-            before it could tell; 2 when asked wrongly.
+            Exit status: 0 when everything is proved within the bounds; 1 when a property is violated or not checked, or the search \
+            reached its limit; 2 when asked wrongly.
             """
     )
 
@@ -90,6 +91,9 @@ struct Verify: ParsableCommand {
     @Option(name: .customLong("setting"), help: "A setting of the site, as name=value; may be given several times.")
     var settings: [String] = []
 
+    @Option(help: "A configuration whose nodes, labels, ports and settings replace the simulated ones.")
+    var config: String?
+
     @Option(parsing: .unconditional, help: "How many states may be found.")
     var maxStates = 10_000_000
 
@@ -106,17 +110,23 @@ struct Verify: ParsableCommand {
     private static let printLimit = 8
 
     func run() throws {
-        let plan = try SettingValues.settle(RunbookFile.loadOrExit(self.file, self.format), self.settings)
+        var written = try RunbookFile.loadOrExit(self.file, self.format)
+        let configuration = try self.configuration()
+        if let configuration {
+            written = try FittingPlan.settle(written, by: configuration)
+        }
+        let plan = try SettingValues.settle(written, self.settings)
         let values = try ParameterValues.read(self.parameters, for: plan)
-        let kafka = try self.kafka()
-        let inventory = PretendInventory.make(
-            for: plan,
-            parameters: values,
-            counts: try self.counts(plan),
-            kafka: kafka
-        )
+        let (kafka, counts) = (try self.kafka(), try self.counts(plan))
+        let inventory =
+            configuration.map {
+                PretendInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory)
+            }
+            ?? PretendInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
         var assumptions = try self.assumptions(plan, nodes: inventory.nodes.map(\.name.text))
         assumptions.kafka = kafka
+        assumptions.isConfigured = configuration != nil
+        assumptions.givenValues = self.givenValues(plan)
         let verification: Verification
         do {
             verification = try Verification(
@@ -184,6 +194,24 @@ struct Verify: ParsableCommand {
     }
 
     // MARK: What was asked
+
+    /// The configuration that `--config` names; `SELFHEAL_CONFIG` and the default file are not read.
+    private func configuration() throws -> SelfhealConfiguration? {
+        guard let path = self.config else {
+            return nil
+        }
+        guard self.mode == nil else {
+            try self.refuse("'--mode' cannot be used with '--config': the configured nodes decide the mode")
+        }
+        return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading()
+    }
+
+    /// With a configuration every setting counts as given, because a run at that site has no other value.
+    private func givenValues(_ plan: Plan) -> Set<String> {
+        let settings = self.config == nil ? self.settings : plan.allSettings.map(\.setting.name)
+        let given = self.parameters.map { "parameters.\($0)" } + settings.map { "settings.\($0)" }
+        return Set(given.map { String($0.prefix { $0 != "=" }) })
+    }
 
     private func counts(_ plan: Plan) throws -> [String: Int] {
         var counts = plan.assumptions?.nodes ?? [:]
