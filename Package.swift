@@ -160,6 +160,7 @@ let package = Package(
                 "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "CommandReceipts", "CSupervisor", "SSHClient",
                 "Probes",
                 "ProbeZooKeeper", "ProbeKafka", "Notifications", "CurlTransfer", "RunJournal", "Doctor",
+                "RunExecutor", "CELExpressions",
                 .product(name: "Subprocess", package: "swift-subprocess"),
                 .product(name: "SystemPackage", package: "swift-system"),
             ],

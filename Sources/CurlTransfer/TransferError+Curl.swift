@@ -46,6 +46,9 @@ extension TransferError {
         case CURLE_COULDNT_CONNECT where [EHOSTUNREACH, ENETUNREACH, ETIMEDOUT, ENETDOWN].contains(failure.systemError):
             (code, isRetriable) = (.unreachable, true)
             message = "the network does not carry anything to \(place) (\(words)); check the way there"
+        case CURLE_COULDNT_CONNECT where failure.systemError == ENOENT:
+            (code, isRetriable) = (.refused, true)
+            message = "cannot connect to \(place) (\(words)); check that the socket exists"
         // libcurl also reports local failures this way, such as no free port or no file descriptor.
         case CURLE_COULDNT_CONNECT:
             (code, isRetriable) = (.unreachable, true)

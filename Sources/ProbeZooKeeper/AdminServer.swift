@@ -70,7 +70,7 @@ package enum AdminAnswer: Hashable, Sendable {
 
 /// The answer to `zabstate`.
 package struct ZabState: Hashable, Sendable {
-    /// `broadcast` in a working member, empty without a quorum.
+    /// `broadcast` in a working member, empty without a quorum, and also on a standalone server.
     package var phase: String
     package var isVoting: Bool
     /// Missing without a quorum, like the rest below.

@@ -27,6 +27,8 @@ package struct ZooKeeperAnswers: Hashable, Sendable {
     package var srvr: FourLetterAnswer?
     package var mntr: FourLetterAnswer?
     package var zabState: AdminAnswer?
+    /// The answer to `server_stats`, which is requested only after an empty `zabstate`.
+    package var statistics: AdminAnswer?
     package var disk: ZooKeeperDiskState?
     package var clusterID: ClusterID?
 
@@ -73,16 +75,23 @@ package struct ZooKeeperProbe: Hashable, Sendable {
         if questions == [.srvr] {
             return ZooKeeperAnswers(srvr: await self.say(.srvr, using: prober))
         }
+        let deadline = ContinuousClock.now + self.timeout
         async let srvr = questions.contains(.srvr) ? self.say(.srvr, using: prober) : nil
         async let mntr = questions.contains(.mntr) ? self.say(.mntr, using: prober) : nil
         async let zabState = questions.contains(.zabState) ? self.command(.zabState, using: prober) : nil
         async let clusterID = questions.contains(.clusterID) ? self.readClusterID(using: prober) : nil
-        return ZooKeeperAnswers(
+        var answers = ZooKeeperAnswers(
             srvr: await srvr,
             mntr: await mntr,
             zabState: await zabState,
             clusterID: await clusterID
         )
+        if case .object(let json) = answers.zabState, (try? ZabState(json))?.phase == "" {
+            var followUp = self
+            followUp.timeout = deadline - .now
+            answers.statistics = await followUp.command(.serverStatistics, using: prober)
+        }
+        return answers
     }
 
     /// Sends one four-letter word.

@@ -89,7 +89,12 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         }
         let snapshots = self.judgeSnapshots(listing)
         let logs = self.judgeLogs(listing, from: snapshots.zxid)
-        return snapshots.trouble ?? logs ?? self.judgeEpochs(listing) ?? .intact
+        if let trouble = snapshots.trouble ?? logs ?? self.judgeEpochs(listing) { return trouble }
+        guard listing.snapshots.isEmpty else { return .intact }
+        return .unknown(
+            "there are transaction logs and no snapshot; ZooKeeper 3.4 starts from them, "
+                + "and later versions only with snapshot.trust.empty=true"
+        )
     }
 
     private static func reasonNotSeen(_ listing: DiskListing) -> String? {
@@ -118,7 +123,13 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     /// Finds the snapshot a server would start from, the way it does: the newest that is not broken.
     private mutating func judgeSnapshots(_ listing: DiskListing) -> (zxid: Zxid?, trouble: Verdict?) {
         guard let newest = listing.snapshots.first else {
-            return (nil, .damaged("there are transaction logs and no snapshot; a server refuses to start from that"))
+            // Logs can replace a snapshot only if they start at the first transaction of an epoch.
+            if listing.logs.count < listing.logCount || listing.logs.last.map({ $0.zxid.rawValue & 0xFFFF_FFFF }) == 1 {
+                return (nil, nil)
+            }
+            return (
+                nil, .damaged("there is no snapshot, and the transaction logs do not start at the first transaction")
+            )
         }
         for file in listing.snapshots.prefix(DiskStateScript.newestLimit) {
             let check: SnapshotFile.Check =

@@ -51,7 +51,7 @@ package struct ZooKeeperReport: Hashable, Sendable {
         if let srvr = answers.srvr { clientPort.append(self.take(srvr, of: .srvr)) }
         if let mntr = answers.mntr { clientPort.append(self.take(mntr, of: .mntr)) }
         if let clusterID = answers.clusterID { clientPort.append(self.take(clusterID)) }
-        let admin = answers.zabState.map { self.take($0) } ?? Evidence()
+        let admin = answers.zabState.map { self.take($0, statistics: answers.statistics) } ?? Evidence()
         if let disk = answers.disk { self.take(disk) }
         self.conclude(clientPort: clientPort, admin: admin)
     }
@@ -136,13 +136,16 @@ extension ZooKeeperReport {
     }
 
     /// A refused or silent AdminServer is no evidence: it can be switched off while the member serves.
-    private mutating func take(_ answer: AdminAnswer) -> Evidence {
+    private mutating func take(_ answer: AdminAnswer, statistics: AdminAnswer?) -> Evidence {
         switch answer {
         case .object(let json):
             do throws(UnreadableAnswer) {
                 let state = try ZabState(json)
                 if let zxid = state.lastZxid { self.takeLive(zxid) }
-                return Evidence(answered: true, serving: state.isBroadcasting)
+                guard state.phase.isEmpty, let statistics else {
+                    return Evidence(answered: true, serving: state.isBroadcasting)
+                }
+                return Evidence(answered: true, serving: self.servesWithoutPhase(statistics))
             } catch {
                 self.problems.append(error.description)
                 return Evidence()
@@ -162,6 +165,19 @@ extension ZooKeeperReport {
             self.problems.append("zabstate: \(outcome)")
             return Evidence()
         }
+    }
+
+    /// Tells a standalone server from a member without a quorum; both have an empty `zabstate`.
+    private mutating func servesWithoutPhase(_ statistics: AdminAnswer) -> Bool? {
+        if statistics == .notServing { return false }
+        guard case .object(let json) = statistics, let mode = try? AdminStatistics(json).mode else {
+            self.problems.append(
+                "zabstate: the state is empty, and server_stats does not say if the server is standalone"
+            )
+            return nil
+        }
+        self.mode = self.mode ?? mode
+        return mode.isServing
     }
 
     private mutating func takeLive(_ zxid: Zxid) {

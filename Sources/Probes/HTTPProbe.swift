@@ -3,7 +3,7 @@
 
 /// One plain HTTP GET over a prober's sockets: no TLS, no redirects, no connection kept.
 ///
-/// Asked as HTTP/1.0, so that the end of the connection is the end of the answer.
+/// Sent as HTTP/1.1 with `Connection: close`, so that the end of the connection is the end of the answer.
 package struct HTTPProbe: Hashable, Sendable {
     /// How a GET ended.
     package enum Answer: Hashable, Sendable {
@@ -21,7 +21,7 @@ package struct HTTPProbe: Hashable, Sendable {
     package var path: String
     /// The name to put into the `Host` header when it is not the address.
     package var host: String?
-    /// Of the whole answer, headers included.
+    /// Of the whole answer, headers included; a longer body is truncated.
     package var readLimit: Int
     package var timeout: Duration
 
@@ -42,7 +42,8 @@ package struct HTTPProbe: Hashable, Sendable {
     }
 
     package func get(using prober: SocketProber) async -> Answer {
-        let host = self.host ?? SocketProber.peer(self.address, self.port)
+        // The zone of an IPv6 address has a meaning only on this machine.
+        let host = self.host ?? SocketProber.peer(String(self.address.prefix { $0 != "%" }), self.port)
         guard self.path.hasPrefix("/"), Self.isPrintable(self.path), Self.isPrintable(host) else {
             return .failed(.notTried("the path must start with '/', and neither it nor the host may hold blanks"))
         }
@@ -52,7 +53,7 @@ package struct HTTPProbe: Hashable, Sendable {
                 port: self.port,
                 send: Array(
                     """
-                    GET \(self.path) HTTP/1.0\r
+                    GET \(self.path) HTTP/1.1\r
                     Host: \(host)\r
                     User-Agent: selfheal\r
                     Accept: */*\r
@@ -79,12 +80,16 @@ package struct HTTPProbe: Hashable, Sendable {
         case .timedOut(.reply), .reset:
             // A server may ignore the wish to close, or close without reading everything. If the announced length is
             // there, the answer is whole all the same; without one, nobody can know.
-            if let response = try? HTTPResponse(parsing: reply.bytes), response.header("Content-Length") != nil {
+            if let response = try? HTTPResponse(parsing: reply.bytes), response.isDelimited {
                 return .answered(response)
             }
             return .failed(reply.outcome)
         case .tooLong:
-            return .malformed("the answer is longer than the read limit of \(reply.bytes.count) bytes")
+            do throws(HTTPResponse.Malformed) {
+                return .answered(try HTTPResponse(parsing: reply.bytes, isTruncated: true))
+            } catch {
+                return .malformed(error.rawValue)
+            }
         case let outcome:
             return .failed(outcome)
         }

@@ -33,24 +33,48 @@ package struct HTTPResponse: Hashable, Sendable {
     package var body: [UInt8]
 
     /// Reads a response whose end is the end of the bytes, or earlier if it says so itself.
-    package init(parsing bytes: [UInt8]) throws(Malformed) {
-        guard bytes.starts(with: Array("HTTP/1.".utf8)) else { throw .notHTTP }
-        var lines: [[UInt8]] = []
+    ///
+    /// If the reader stopped at its limit (`isTruncated`), the body is the part that arrived.
+    package init(parsing bytes: [UInt8], isTruncated: Bool = false) throws(Malformed) {
         var position = 0
+        var lines = try Self.head(of: bytes, from: &position)
+        // Interim responses, such as 103 Early Hints, precede the real one.
+        while case let status = try Self.statusLine(lines[0]).0, status < 200, status != 101 {
+            lines = try Self.head(of: bytes, from: &position)
+        }
+        (self.status, self.reason) = try Self.statusLine(lines[0])
+        self.headers = []
+        for line in lines.dropFirst() { self.headers.append(try Self.field(line)) }
+        self.body = []
+        if self.mayHaveBody {
+            self.body = try Self.body(of: Array(bytes[position...]), headers: self.headers, isTruncated: isTruncated)
+        }
+    }
+
+    /// Whether the response marks its own end, so that it is complete although the connection stays open.
+    var isDelimited: Bool {
+        !self.mayHaveBody || self.header("Content-Length") != nil || Self.isChunked(self.headers)
+    }
+
+    private var mayHaveBody: Bool { self.status != 204 && self.status != 304 }
+
+    private static func isChunked(_ headers: [Field]) -> Bool {
+        self.value(of: "Transfer-Encoding", in: headers)?.lowercased().hasSuffix("chunked") == true
+    }
+
+    /// The status line and the header lines.
+    private static func head(of bytes: [UInt8], from position: inout Int) throws(Malformed) -> [[UInt8]] {
+        guard bytes[position...].starts(with: Array("HTTP/1.".utf8)) else { throw .notHTTP }
+        var lines: [[UInt8]] = []
         while true {
             guard position < Self.headerSizeLimit, lines.count <= Self.headerCountLimit else { throw .tooManyHeaders }
             guard let end = bytes[position...].firstIndex(of: UInt8(ascii: "\n")) else { throw .headersUnfinished }
             var line = Array(bytes[position..<end])
             if line.last == UInt8(ascii: "\r") { line.removeLast() }
             position = end + 1
-            if line.isEmpty { break }
+            if line.isEmpty { return lines }
             lines.append(line)
         }
-        (self.status, self.reason) = try Self.statusLine(lines[0])
-        self.headers = []
-        for line in lines.dropFirst() { self.headers.append(try Self.field(line)) }
-        self.body = []
-        self.body = try Self.body(of: Array(bytes[position...]), headers: self.headers)
     }
 
     /// The value of the first header of this name, whatever its case.
@@ -83,20 +107,24 @@ package struct HTTPResponse: Hashable, Sendable {
         )
     }
 
-    private static func body(of rest: [UInt8], headers: [Field]) throws(Malformed) -> [UInt8] {
-        // Some servers send chunks even to a client that said HTTP/1.0.
-        if self.value(of: "Transfer-Encoding", in: headers)?.lowercased().hasSuffix("chunked") == true {
-            return try self.joinChunks(rest)
+    private static func body(of rest: [UInt8], headers: [Field], isTruncated: Bool) throws(Malformed) -> [UInt8] {
+        if self.isChunked(headers) {
+            var body: [UInt8] = []
+            do throws(Malformed) {
+                try self.joinChunks(rest, into: &body)
+            } catch {
+                guard isTruncated, error == .bodyCutShort else { throw error }
+            }
+            return body
         }
         guard let length = self.value(of: "Content-Length", in: headers).flatMap({ Int($0) }), length >= 0 else {
             return rest
         }
-        guard rest.count >= length else { throw .bodyCutShort }
-        return Array(rest[..<length])
+        guard rest.count >= length || isTruncated else { throw .bodyCutShort }
+        return Array(rest.prefix(length))
     }
 
-    private static func joinChunks(_ bytes: [UInt8]) throws(Malformed) -> [UInt8] {
-        var body: [UInt8] = []
+    private static func joinChunks(_ bytes: [UInt8], into body: inout [UInt8]) throws(Malformed) {
         var rest = bytes[...]
         while true {
             guard let end = rest.firstIndex(of: UInt8(ascii: "\n")) else { throw .bodyCutShort }
@@ -104,9 +132,9 @@ package struct HTTPResponse: Hashable, Sendable {
             let text = String(decoding: digits, as: UTF8.self).trimmingSpaces
             guard let size = Int(text, radix: 16), size >= 0 else { throw .badChunk }
             rest = rest[(end + 1)...]
-            if size == 0 { return body }
-            guard rest.count >= size else { throw .bodyCutShort }
+            if size == 0 { return }
             body.append(contentsOf: rest.prefix(size))
+            guard rest.count >= size else { throw .bodyCutShort }
             rest = rest.dropFirst(size)
             if rest.first == UInt8(ascii: "\r") { rest = rest.dropFirst() }
             guard rest.first == UInt8(ascii: "\n") else { throw rest.isEmpty ? .bodyCutShort : .badChunk }

@@ -10,10 +10,20 @@ package import RunVocabulary
 package struct NameQuestion: Hashable, Sendable {
     /// What a server said.
     package struct Answer: Hashable, Sendable {
+        /// The reason why a reply without an error and without addresses does not answer the question.
+        package enum Gap: Hashable, Sendable {
+            /// Other servers are responsible for the name.
+            case referral
+            /// The name is a CNAME, and the server did not resolve its target.
+            case alias
+        }
+
         /// 0: it knows; 3: there is no such name; everything else: it cannot tell.
         package var code: UInt8
         /// In the server's order, at most ``NameQuestion/addressLimit``.
         package var addresses: [String]
+        /// `nil` if an empty list of addresses is definite.
+        package var gap: Gap?
     }
 
     package struct Malformed: Error, Hashable, Sendable {
@@ -77,7 +87,8 @@ package struct NameQuestion: Hashable, Sendable {
             throw Malformed(message: "what came is no answer to what was asked")
         }
         let (questions, records) = (try reader.number(), try reader.number())
-        _ = (try reader.number(), try reader.number())
+        let authorities = try reader.number()
+        _ = try reader.number()
         let code = UInt8(flags & 0x0F)
         // A server that refuses may leave the question out.
         guard questions == 1 || questions == 0 && code != 0 else {
@@ -96,12 +107,10 @@ package struct NameQuestion: Hashable, Sendable {
             throw Malformed(message: "the answer was cut short")
         }
         var addresses: [String] = []
+        var types: Set<UInt16> = []
         for _ in 0..<records {
-            _ = try reader.name()
-            let (type, kind) = (try reader.number(), try reader.number())
-            _ = try reader.bytes(4)
-            let length = try reader.number()
-            let data = try reader.bytes(Int(length))
+            let (type, kind, data) = try reader.record()
+            types.insert(type)
             // Names on the way to the address come along; they are of other types.
             guard type == self.typeNumber, kind == 1 else { continue }
             guard let text = Self.text(data) else {
@@ -109,7 +118,20 @@ package struct NameQuestion: Hashable, Sendable {
             }
             if addresses.count < Self.addressLimit, !addresses.contains(text) { addresses.append(text) }
         }
-        return Answer(code: code, addresses: addresses)
+        guard addresses.isEmpty else {
+            return Answer(code: code, addresses: addresses)
+        }
+        for _ in 0..<authorities { types.insert(try reader.record().type) }
+        return Answer(code: code, addresses: [], gap: Self.gap(flags: flags, types: types))
+    }
+
+    /// Tells a reply that leaves the question open from one that says "no address" (RFC 2308, section 2.2).
+    private static func gap(flags: UInt16, types: Set<UInt16>) -> Answer.Gap? {
+        let (isAuthoritative, isRecursive) = (flags & 0x0400 != 0, flags & 0x0080 != 0)
+        let (hasNS, hasCNAME, hasSOA) = (types.contains(2), types.contains(5), types.contains(6))
+        if hasSOA || isRecursive && !hasNS { return nil }
+        if hasCNAME { return .alias }
+        return isAuthoritative ? nil : .referral
     }
 
     /// Letters are the same in either case, and servers may change it.
@@ -150,6 +172,14 @@ package struct NameQuestion: Hashable, Sendable {
         mutating func number() throws(Malformed) -> UInt16 {
             let pair = try self.bytes(2)
             return UInt16(pair[0]) << 8 | UInt16(pair[1])
+        }
+
+        mutating func record() throws(Malformed) -> (type: UInt16, kind: UInt16, data: [UInt8]) {
+            _ = try self.name()
+            let (type, kind) = (try self.number(), try self.number())
+            _ = try self.bytes(4)
+            let length = try self.number()
+            return (type, kind, try self.bytes(Int(length)))
         }
 
         /// A name with its pointers followed; each must lead backwards, so that none leads in a circle.

@@ -118,7 +118,7 @@ final class SocketDriver {
             case .waiting:
                 self.finish(
                     job,
-                    job.failure
+                    (job.outcomes.failure == .refused ? nil : job.outcomes.failure)
                         ?? .notTried(
                             "no socket became free in time; raise the socket limit of \(self.limits.sockets) or probe less"
                         )
@@ -163,7 +163,7 @@ final class SocketDriver {
         guard let address = job.addresses.first else { preconditionFailure("a job waits with an address to try") }
         let type = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let descriptor = socket(address.family, type, 0)
-        guard descriptor >= 0 else { return self.attemptFailed(job, Self.localFailure(clinux_errno())) }
+        guard descriptor >= 0 else { return self.failedToStart(job, clinux_errno()) }
         let socket = self.sockets.insert(descriptor: descriptor)
         socket.job = job
         job.socket = socket
@@ -176,7 +176,7 @@ final class SocketDriver {
         }
         let status = unsafe address.withAddress { unsafe clinux_connect(descriptor, $0, $1) }
         guard status == 0 || clinux_errno() == EINPROGRESS else {
-            return self.attemptFailed(job, Self.connectFailure(clinux_errno()))
+            return self.failedToStart(job, clinux_errno())
         }
         // Registered after connect: a socket that was never connected reports a hang-up.
         let events = EPOLLIN.rawValue | EPOLLOUT.rawValue | EPOLLRDHUP.rawValue | EPOLLET.rawValue
@@ -212,12 +212,21 @@ final class SocketDriver {
         return status != 0 ? clinux_errno() : error == 0 ? nil : error
     }
 
+    /// Handles an error that the kernel returned at once, without waiting for the network.
+    private func failedToStart(_ job: SocketJob, _ code: Int32) {
+        let lacksIPv6 =
+            job.addresses[0].family == AF_INET6 && [ENETUNREACH, EADDRNOTAVAIL, EAFNOSUPPORT].contains(code)
+        self.attemptFailed(job, Self.connectFailure(code), lacksIPv6: lacksIPv6)
+    }
+
     /// Goes on to the name's next address, or ends with the outcome that says least.
-    private func attemptFailed(_ job: SocketJob, _ outcome: SocketReply.Outcome) {
-        let worst = job.note(outcome)
+    private func attemptFailed(_ job: SocketJob, _ outcome: SocketReply.Outcome, lacksIPv6: Bool = false) {
+        let worst = job.outcomes.note(outcome, lacksIPv6: lacksIPv6)
         job.addresses.removeFirst()
-        guard !job.addresses.isEmpty, MonotonicTime.now() < job.request.deadline else {
-            return self.finish(job, worst)
+        guard !job.addresses.isEmpty else { return self.finish(job, worst) }
+        guard MonotonicTime.now() < job.request.deadline else {
+            // An address that was not tried may accept connections.
+            return self.finish(job, worst == .refused ? .timedOut(phase: .connect) : worst)
         }
         if let socket = job.socket { self.close(socket) }
         job.socket = nil

@@ -27,8 +27,7 @@ final class SocketJob: HasDeadline {
     var heapIndex: Int?
     /// The address being tried is the first.
     var addresses: [SocketAddress] = []
-    /// The worst thing an earlier address of the same name said.
-    var failure: SocketReply.Outcome?
+    var outcomes = AddressOutcomes()
     var socket: DriverSocket?
     var attemptBegan: MonotonicTime?
     var connectDuration: Duration?
@@ -38,25 +37,6 @@ final class SocketJob: HasDeadline {
     init(_ request: JobRequest) {
         self.request = request
         self.deadline = request.deadline
-    }
-
-    /// Keeps the outcome that says least about the target.
-    ///
-    /// One address of a name may refuse while another stays silent; then the name as a whole is not known to be down.
-    func note(_ outcome: SocketReply.Outcome) -> SocketReply.Outcome {
-        let worst = self.failure.map { Self.rank($0) > Self.rank(outcome) ? $0 : outcome } ?? outcome
-        self.failure = worst
-        return worst
-    }
-
-    private static func rank(_ outcome: SocketReply.Outcome) -> Int {
-        switch outcome {
-        case .timedOut: 3
-        case .unreachable, .reset: 2
-        case .refused: 1
-        // Our own lack of a route for one address family says nothing about the other.
-        default: 0
-        }
     }
 }
 

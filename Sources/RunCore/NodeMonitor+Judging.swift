@@ -13,13 +13,14 @@ extension NodeMonitor {
     /// What is asked about this node; nothing when a text of it cannot be told from what the inventory has.
     package func question(about node: Node) -> ProbeOrder.Question? {
         let text = { (template: Template) in Self.text(of: template, about: node) }
+        let address = { (template: Template) in Self.text(of: template, about: node, isAddress: true) }
         switch self.probe {
         case .tcp(let port): return .tcp(port: port)
         case .zookeeper(let ask): return .zookeeper(ask)
         case .kafka(let ask): return .kafka(ask)
-        case .tls(let asked): return asked.mapTexts(text).map { .tls($0) }
+        case .tls(let asked): return asked.mapTexts(address).map { .tls($0) }
         case .prometheus(let asked): return asked.mapTexts(text).map { .prometheus($0) }
-        case .dns(let asked): return asked.mapTexts(text).map { .dns($0) }
+        case .dns(let asked): return asked.mapTexts(address).map { .dns($0) }
         case .jmx(let asked): return asked.mapTexts(text).map { .jmx($0) }
         case .kubernetes(let asked): return asked.mapTexts(text).map { .kubernetes($0) }
         case .http(let asked):
@@ -34,7 +35,7 @@ extension NodeMonitor {
         }
     }
 
-    private static func text(of template: Template, about node: Node) -> String? {
+    private static func text(of template: Template, about node: Node, isAddress: Bool = false) -> String? {
         var text = ""
         for part in template.cel.parts {
             switch part {
@@ -44,7 +45,7 @@ extension NodeMonitor {
                 guard value.uncertainty == nil else {
                     return nil
                 }
-                text += value.text
+                text += WebURL.inserting(value.text, after: text, beforePort: isAddress && template.continuesWithPort)
             }
         }
         return text
@@ -134,12 +135,22 @@ extension NodeMonitor {
         return values.isEmpty ? "" : " (\(values.joined(separator: ", ")))"
     }
 
+    /// The HTTP statuses that refuse the probe's credentials or protocol version, which a healthy server does too.
+    private static let statusesAboutTheRequest: Set<Int64> = [401, 403, 407, 426, 505]
+
     /// What an answer says by itself, where the configuration says nothing of it.
     private static func serving(by probe: ProbeSpecification, _ facts: inout [String: Fact]) -> Fact? {
         switch probe {
         case .tcp: return facts["open"]
         case .http:
             guard case .int(let status) = facts["status"] else {
+                return nil
+            }
+            guard !self.statusesAboutTheRequest.contains(status) else {
+                facts["problem"] = .string(
+                    "the server refused the probe with status \(status), so its health is unknown; "
+                        + "check 'endpoints' in the configuration, or decide with 'healthy'"
+                )
                 return nil
             }
             if !(200...399).contains(status) {
@@ -223,19 +234,10 @@ extension ProbeOrder.Question {
         switch self {
         case .tcp, .zookeeper, .kafka, .ssh: true
         case .prometheus, .dns, .kubernetes: false
-        case .http(let url, _, _): url.map { Self.host(of: $0) == node.host } ?? true
-        case .jmx(let question): question.url.map { Self.host(of: $0) == node.host } ?? true
+        case .http(let url, _, _): url.map { WebURL($0)?.hasHost(node.host) == true } ?? true
+        case .jmx(let question): question.url.map { WebURL($0)?.hasHost(node.host) == true } ?? true
         case .tls(let question): question.address.map { HostAndPort($0)?.host == node.host } ?? true
         }
-    }
-
-    private static func host(of url: String) -> String? {
-        guard let slashes = url.firstRange(of: "://") else {
-            return nil
-        }
-        let authority = url[slashes.upperBound...].prefix { $0 != "/" && $0 != "?" && $0 != "#" }
-        let place = authority.split(separator: "@").last.map(String.init) ?? ""
-        return HostAndPort(place)?.host ?? HostAndPort("\(place):80")?.host
     }
 }
 

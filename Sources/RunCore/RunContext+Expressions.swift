@@ -183,7 +183,7 @@ extension RunContext {
     }
 
     /// The text of a template that becomes part of a command: what cannot be told is `nil`, because a guess must not run.
-    func exactText(of template: Template, with extra: NamedValues = [:]) -> String? {
+    func exactText(of template: Template, with extra: NamedValues = [:], isAddress: Bool = false) -> String? {
         var text = ""
         for part in template.cel.parts {
             switch part {
@@ -193,7 +193,7 @@ extension RunContext {
                 guard value.uncertainty == nil else {
                     return nil
                 }
-                text += value.text
+                text += WebURL.inserting(value.text, after: text, beforePort: isAddress && template.continuesWithPort)
             }
         }
         return text
@@ -213,5 +213,12 @@ enum Verdict: Hashable, Sendable {
         case .unknown(let unknown): self = .unknown(reason: unknown.description)
         default: self = .unknown(reason: "'\(expression.text)' is no condition")
         }
+    }
+}
+
+extension Template {
+    /// Whether a colon follows the first part, as in `${{ target.host }}:9093`.
+    var continuesWithPort: Bool {
+        if case .literal(let text) = self.cel.parts.dropFirst().first { text.hasPrefix(":") } else { false }
     }
 }

@@ -62,7 +62,7 @@ extension ProbeOrder {
         case .zookeeper(let ask): question = .zookeeper(ask)
         case .kafka(let ask): question = .kafka(ask)
         case .tls(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0) }) else {
+            guard let known = asked.mapTexts({ context.exactText(of: $0, isAddress: true) }) else {
                 return nil
             }
             question = .tls(known)
@@ -72,7 +72,7 @@ extension ProbeOrder {
             }
             question = .prometheus(known)
         case .dns(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0) }) else {
+            guard let known = asked.mapTexts({ context.exactText(of: $0, isAddress: true) }) else {
                 return nil
             }
             question = .dns(known)

@@ -13,6 +13,36 @@ extension RunDriver.World {
         in inventory: Inventory,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
+        do throws(ConfiguredSecrets.Missing) {
+            let (world, act) = try self.resolvingReferences(in: act)
+            return ConfiguredSecrets.withoutReferences(await world.send(act, in: inventory, onOutput: onOutput))
+        } catch {
+            return CommandReport(.notSent(reason: error.message))
+        }
+    }
+
+    func inquire(_ act: Act, in inventory: Inventory) async -> CommandReport {
+        do throws(ConfiguredSecrets.Missing) {
+            let (world, act) = try self.resolvingReferences(in: act)
+            return ConfiguredSecrets.withoutReferences(await world.ask(about: act, in: inventory))
+        } catch {
+            return CommandReport(.inDoubt(reason: error.message))
+        }
+    }
+
+    /// The action with its configured secrets, and a world that masks them in the reply.
+    private func resolvingReferences(in act: Act) throws(ConfiguredSecrets.Missing) -> (Self, Act) {
+        let (act, used) = try self.secrets.configured.reveal(act)
+        var world = self
+        world.secrets = self.secrets.masking(used)
+        return (world, act)
+    }
+
+    private func send(
+        _ act: Act,
+        in inventory: Inventory,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
         switch self.secrets.reveal(act) {
         case .failure(let missing):
             return CommandReport(.notSent(reason: "the secret '\(missing.name)' is not known to this engine"))
@@ -37,7 +67,7 @@ extension RunDriver.World {
         }
     }
 
-    func inquire(_ act: Act, in inventory: Inventory) async -> CommandReport {
+    private func ask(about act: Act, in inventory: Inventory) async -> CommandReport {
         guard case .success(let revealed) = self.secrets.reveal(act) else {
             return CommandReport(.inDoubt(reason: "a secret that it was sent with is not known to this engine"))
         }

@@ -334,6 +334,7 @@ package struct RunDriver: Sendable {
         case .probe(let request, let order):
             work.addTask {
                 let reports = world.secrets.mask(await world.probes.probe(order, in: inventory))
+                    .map { ConfiguredSecrets.withoutReferences($0) }
                 inbox.post { .probed(request, reports: reports, at: $0) }
             }
         case .observe(let request, let nodes):

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
-import RunPlan
+package import RunCore
+package import RunPlan
 package import RunVocabulary
 
 /// The secret parameters of one run, held in memory alone.
@@ -12,10 +12,18 @@ package import RunVocabulary
 package struct SecretBook: Sendable {
     private let values: [String: Secret<String>]
     private let mask: SecretMask
+    /// The secrets of the configuration that this run may use.
+    package var configured = ConfiguredSecrets()
 
-    package init(_ values: [String: Secret<String>] = [:]) {
+    /// Makes a book that also masks `others`, which no parameter names.
+    package init(_ values: [String: Secret<String>] = [:], masking others: [Secret<String>] = []) {
         self.values = values
-        self.mask = SecretMask(values.values.flatMap { Self.spellings(of: $0.reveal()) })
+        self.mask = SecretMask((Array(values.values) + others).flatMap { Self.spellings(of: $0.reveal()) })
+    }
+
+    /// This book, also masking the configured secrets that one action was sent with.
+    func masking(_ others: [Secret<String>]) -> SecretBook {
+        others.isEmpty ? self : SecretBook(self.values, masking: others)
     }
 
     /// As it is, and as servers write it in JSON, from where an expression would get it back: some escape slashes, what is no ASCII, or the signs of HTML.
@@ -34,7 +42,7 @@ package struct SecretBook: Sendable {
     /// The act as it is sent, or the name of a secret that is not known.
     func reveal(_ act: Act) -> Result<Act, Missing> {
         var act = act
-        act.holdsSecrets = act.variables.contains { !$0.pieces.isEmpty }
+        act.holdsSecrets = act.holdsSecrets || act.variables.contains { !$0.pieces.isEmpty }
         do throws(Missing) {
             act.setting.environment = try self.reveal(act.setting.environment)
             act.setting.input = try self.reveal([act.setting.input].compactMap { $0 }).first
@@ -85,8 +93,8 @@ package struct SecretBook: Sendable {
         StreamMask(self.mask)
     }
 
-    func mask(_ report: CommandReport) -> CommandReport {
-        guard !self.values.isEmpty else {
+    package func mask(_ report: CommandReport) -> CommandReport {
+        guard !self.mask.isEmpty else {
             return report
         }
         var report = report
@@ -116,7 +124,7 @@ extension SecretBook {
         }
     }
 
-    private func mask(_ fact: Fact) -> Fact {
+    package func mask(_ fact: Fact) -> Fact {
         switch fact {
         case .string(let text): .string(self.mask(text))
         case .strings(let texts): .strings(texts.map { self.mask($0) })

@@ -23,6 +23,8 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var kafka: KafkaAccess?
     /// Where pods are asked about; nothing where there are none.
     package var kubernetes: KubernetesAccess?
+    /// The settings for HTTP probes and requests; `nil` if the configuration has none.
+    package var endpoints: [HTTPEndpoint]?
     /// The nodes that are asked over SSH whether they reach another one that is silent.
     package var vantage: [NodeName]?
 
@@ -76,6 +78,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         case clusters = "clusters"
         case kafka = "kafka"
         case kubernetes = "kubernetes"
+        case endpoints = "endpoints"
         case vantage = "vantage"
     }
 }

@@ -98,6 +98,8 @@ extension ConfigurationReader {
         }
         let brokers = inventory.nodes.filter { $0.roles.contains("kafka_broker") }
         let hosts = Set((brokers.isEmpty ? inventory.nodes : brokers).map(\.host)).sorted()
+            // Prometheus writes an IPv6 address in brackets, which a regular expression must escape.
+            .map { WebURL.isIPv6($0) ? #"\\["# + $0 + #"\\]"# : $0 }
         let ours = "instance=~\"(\(hosts.joined(separator: "|")))(:[0-9]+)?\""
         let cpu = "100 - 100 * avg by (instance) (rate(node_cpu_seconds_total{mode=\"idle\",\(ours)}[2m]))"
         let memory = "100 - 100 * node_memory_MemAvailable_bytes{\(ours)} / node_memory_MemTotal_bytes"

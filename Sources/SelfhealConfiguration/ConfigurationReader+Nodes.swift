@@ -118,6 +118,11 @@ extension ConfigurationReader {
     }
 
     func host(_ text: Spanned<String>) -> Spanned<String>? {
+        if text.value.hasPrefix("["), text.value.hasSuffix("]"),
+            case let address = String(text.value.dropFirst().dropLast()), WebURL.isIPv6(address)
+        {
+            return self.host(Spanned(address, at: text.span))
+        }
         guard Characters.isHost(text.value) else {
             self.sink.report(.badHost(text.value, at: text.span))
             return nil

@@ -37,6 +37,8 @@ struct ConfigurationReader {
         cluster?.clusters = self.otherClusters(&reader)
         cluster?.kafka = reader.take("kafka").flatMap(self.kafka)
         cluster?.kubernetes = reader.take("kubernetes").flatMap(self.kubernetes)
+        let endpoints = self.endpoints(&reader)
+        cluster?.endpoints = endpoints
         let settings = self.givenSettings(&reader)
         self.checkThatProductionHasBrokers(root, environment)
         let people = self.people(&reader)

@@ -66,6 +66,8 @@ package struct LoadedConfiguration: Sendable {
     var tree: YAMLNode?
     /// The scalars of the tree that came from the environment or from a file of secrets, at least in part.
     var expanded: Set<SourceSpan> = []
+    /// The scalars in which a secret was replaced by a reference.
+    var secretSpans: Set<SourceSpan> = []
     /// Those that should have, and could not.
     var broken: Set<SourceSpan> = []
 

@@ -65,11 +65,13 @@ private struct EffectiveReading {
     let files: [String: SourceFile]
     let expanded: Set<SourceSpan>
     let broken: Set<SourceSpan>
+    let secretSpans: Set<SourceSpan>
 
     init(_ loaded: LoadedConfiguration) {
         self.files = Dictionary(loaded.files.map { ($0.path, $0) }) { first, _ in first }
         self.expanded = loaded.expanded
         self.broken = loaded.broken
+        self.secretSpans = loaded.secretSpans
     }
 
     func value(_ node: YAMLNode, at path: [String]) -> EffectiveConfiguration.Value {
@@ -89,7 +91,7 @@ private struct EffectiveReading {
             if origin.isMissing {
                 return .scalar(.string(origin.reference ?? ""), origin)
             }
-            let isMasked = self.isSecret(scalar, origin, at: path)
+            let isMasked = self.secretSpans.contains(scalar.span) || self.isSecret(scalar, origin, at: path)
             return .scalar(isMasked ? .string(EffectiveConfiguration.mask) : scalar.resolved.json, origin)
         }
     }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 import RunbookSource
 import RunbookYAML
 
@@ -9,6 +10,16 @@ import RunbookYAML
 /// A replacement is text and nothing else: it cannot bring keys or lists with it. What stands in a section that nothing reads is left alone,
 /// so that a variable which nobody needs may be missing.
 struct EnvironmentExpansion {
+    /// One replaced reference.
+    struct Substitution {
+        /// The bytes of the value in the expanded text.
+        let range: Range<Int>
+        /// The name of the variable, or `file:PATH`.
+        let name: String
+
+        var isFile: Bool { self.name.hasPrefix("file:") }
+    }
+
     let environment: [String: String]
     let folders: LocalFolders
     let read: ConfigurationSources.Reader
@@ -17,8 +28,12 @@ struct EnvironmentExpansion {
     var diagnostics: [Diagnostic] = []
     /// The variables that are referred to, there or not.
     private(set) var variables: Set<String> = []
+    /// The variables that hold a password, a token or a passphrase, and are read only when it is needed.
+    private(set) var keptVariables: Set<String> = []
     /// The scalars whose text came from the environment, at least in part.
     private(set) var expanded: Set<SourceSpan> = []
+    /// The replaced references of each scalar, in order.
+    private(set) var substitutions: [SourceSpan: [Substitution]] = [:]
     /// The scalars whose text could not be made out.
     private(set) var broken: Set<SourceSpan> = []
     /// The variables that the environment does not have, and the files that cannot be read, by the scalar that names them.
@@ -38,7 +53,9 @@ struct EnvironmentExpansion {
     }
 
     /// Secrets of which only the place is kept where they are to be had, by the section in which they stand; passphrases stand anywhere.
-    private static let keptReferences: [String: Set<String>] = ["kubernetes": ["token"], "kafka": ["password"]]
+    private static let keptReferences: [String: Set<String>] = [
+        "kubernetes": ["token"], "kafka": ["password"], "endpoints": ["password", "token"],
+    ]
 
     /// Expands all that is acted upon.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
@@ -79,10 +96,12 @@ struct EnvironmentExpansion {
                         self.noteReference(in: pair.value)
                         return pair
                     }
+                    // A header may be named "token" too.
+                    let isHeaders = pair.key.text == "headers"
                     let value = self.expand(
                         pair.value,
                         skipping: within(pair.key.text),
-                        keeping: kept.union(Self.keptReferences[pair.key.text] ?? [])
+                        keeping: isHeaders ? [] : kept.union(Self.keptReferences[pair.key.text] ?? [])
                     )
                     return YAMLPair(key: pair.key, value: value)
                 }
@@ -98,6 +117,7 @@ struct EnvironmentExpansion {
         }
         var text: [UInt8] = []
         var isWhole = false
+        var substitutions: [Substitution] = []
         var rest = bytes[...]
         while let dollar = rest.firstIndex(of: UInt8(ascii: "$")) {
             text += rest[..<dollar]
@@ -110,7 +130,10 @@ struct EnvironmentExpansion {
                 let place = { scalar.span(ofUTF8Range: dollar..<end) }
                 if let value = self.value(of: rest[..<end], in: scalar.span, at: place) {
                     self.expanded.insert(scalar.span)
-                    text += Array(value.utf8)
+                    let start = text.count
+                    text += Array(WebURL.inserting(value, after: String(decoding: text, as: UTF8.self)).utf8)
+                    let name = String(decoding: rest[..<end].dropFirst(2).dropLast(), as: UTF8.self)
+                    substitutions.append(Substitution(range: start..<text.count, name: name))
                 } else {
                     self.broken.insert(scalar.span)
                 }
@@ -120,6 +143,7 @@ struct EnvironmentExpansion {
                 text.append(rest.removeFirst())
             }
         }
+        self.substitutions[scalar.span] = substitutions
         var replaced = scalar
         replaced.text = String(decoding: text + rest, as: UTF8.self)
         // A port may come from the environment, and `{ port: ${PORT} }` has to be quoted in YAML.
@@ -156,6 +180,7 @@ struct EnvironmentExpansion {
     private mutating func noteReference(in node: YAMLNode) {
         if let text = node.scalar?.text, text.hasPrefix("${"), text.hasSuffix("}") {
             self.variables.insert(String(text.dropFirst(2).dropLast()))
+            self.keptVariables.insert(String(text.dropFirst(2).dropLast()))
         }
     }
 

@@ -35,6 +35,8 @@ package struct SelfhealConfiguration: Hashable, Sendable {
     package var http: HTTPSettings?
     /// The variables of the environment that it refers to, whose values are for the engine alone.
     package var variables: Set<String> = []
+    /// The values behind the references in the inventory, the settings and the defaults.
+    package var secrets = ConfiguredSecrets()
 
     /// Reads a document that was parsed with ``YAMLFeatures/configuration``, and all that belongs to it.
     ///
@@ -80,7 +82,10 @@ package struct SelfhealConfiguration: Hashable, Sendable {
             folders: layers.folders,
             channelsLeftOut: loaded.incomplete.map(\.name)
         )
-        var configuration = reader.configuration(tree)
+        var extraction = SecretExtraction(expansion)
+        var configuration = reader.configuration(extraction.extract(from: tree))
+        configuration?.secrets = extraction.secrets
+        loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
         // What a variable should have said is reported once, as missing, and not once more as text of the wrong kind.
         var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.covering)

@@ -56,7 +56,11 @@ extension NodeMonitor {
     ///
     /// Where others are asked about a silent node, each monitor goes its own way to them.
     fileprivate func mayShare(with monitors: [NodeMonitor], in inventory: Inventory) -> Bool {
-        switch self.probe {
+        // Only the probe runner can resolve a secret in the health rule.
+        guard self.healthy?.text.contains(ConfiguredSecrets.referencePrefix) != true else {
+            return false
+        }
+        return switch self.probe {
         case .prometheus, .dns, .kubernetes: true
         case .http, .jmx, .tls, .tcp, .zookeeper, .kafka, .ssh:
             monitors.count > 1 && inventory.vantage == nil && monitors.count { $0.probe == self.probe } > 1

@@ -156,7 +156,13 @@ package final class Engine: Sendable {
     }
 
     private var eyes: LiveProbeRunner {
-        LiveProbeRunner(prober: self.prober, client: self.client, transfer: self.transfer, requests: self.requests)
+        LiveProbeRunner(
+            prober: self.prober,
+            client: self.client,
+            transfer: self.transfer,
+            requests: self.requests,
+            secrets: self.configuration.secrets
+        )
     }
 
     /// Looks as long as the configuration's monitoring says.
@@ -166,7 +172,8 @@ package final class Engine: Sendable {
             client: self.client,
             transfer: self.transfer,
             observationTimeout: self.configuration.watch.timeout,
-            requests: self.requests
+            requests: self.requests,
+            secrets: self.configuration.secrets
         )
     }
 
@@ -317,13 +324,17 @@ package final class Engine: Sendable {
             objection: { act in act.effectClass.changesTheWorld ? self.freezes.known?.refusal : nil }
         )
         let guardRails = try await self.guardRails(for: binding, after: isFresh ? [] : self.store.events(of: run))
+        var (secrets, probes) = (secrets, self.eyes)
+        probes.secrets = probes.secrets.limited(to: binding)
+        secrets.configured = probes.secrets
+        let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
         let driver = RunDriver(
             binding: binding,
             world: RunDriver.World(
                 log: CrashSeam.around(log),
                 commands: GuardedCommands(base: commands, guardRails: guardRails),
-                requests: GuardedRequests(base: CurlRequestRunner(transfer: self.transfer), guardRails: guardRails),
-                probes: self.probes,
+                requests: GuardedRequests(base: requests, guardRails: guardRails),
+                probes: probes,
                 messenger: self.messenger,
                 observer: observer,
                 clock: self.clock,

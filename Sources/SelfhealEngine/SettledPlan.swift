@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunPlan
+import RunVocabulary
 package import RunbookSource
 package import SelfhealConfiguration
 
@@ -14,7 +15,10 @@ package struct SettledPlan: Sendable {
     package init(_ plan: Plan, by configuration: SelfhealConfiguration) {
         var settled = plan
         let given = configuration.settings
-        let values = Dictionary(given.map { ($0.name.value, $0.value.value) }) { _, last in last }
+        var values = Dictionary(given.map { ($0.name.value, $0.value.value) }) { _, last in last }
+        for (_, setting) in plan.allSettings {
+            values[setting.name] = values[setting.name].map { configuration.secrets.text($0, as: setting.kind) }
+        }
         var diagnostics: [Diagnostic] = []
         for misfit in settled.settle(values) {
             if let setting = given.last(where: { $0.name.value == misfit.setting.name }) {
@@ -29,12 +33,16 @@ package struct SettledPlan: Sendable {
                 diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
             }
         }
-        diagnostics += Self.give(configuration.defaults, to: &settled)
+        diagnostics += Self.give(configuration.defaults, configuration.secrets, to: &settled)
         self.plan = settled
         self.diagnostics = diagnostics.inSourceOrder()
     }
 
-    private static func give(_ defaults: [GivenDefault], to plan: inout Plan) -> [Diagnostic] {
+    private static func give(
+        _ defaults: [GivenDefault],
+        _ secrets: ConfiguredSecrets,
+        to plan: inout Plan
+    ) -> [Diagnostic] {
         let own = defaults.filter { $0.runbook.value == plan.runbook }
         guard !own.isEmpty else {
             let near = defaults.first { DidYouMean.slip(for: $0.runbook.value, among: [plan.runbook]) != nil }
@@ -44,11 +52,20 @@ package struct SettledPlan: Sendable {
             guard let index = plan.parameters.firstIndex(where: { $0.name == given.name.value }) else {
                 return .defaultOfNothing(given, known: plan.parameters.map(\.name))
             }
-            guard let value = ParameterText.fact(given.value.value, of: plan.parameters[index].kind) else {
+            let text = secrets.text(given.value.value, as: plan.parameters[index].kind)
+            guard let value = ParameterText.fact(text, of: plan.parameters[index].kind) else {
                 return .badDefault(given, plan.parameters[index].kind)
             }
             plan.parameters[index].defaultValue = value
             return nil
         }
+    }
+}
+
+extension ConfiguredSecrets {
+    /// The text to read as a value of this kind; a number, a duration or an enum is not a secret, whatever its name.
+    fileprivate func text(_ text: String, as kind: PlanParameter.Kind) -> String {
+        var used: [Secret<String>] = []
+        return kind == .string ? text : (try? self.reveal(text, used: &used)) ?? text
     }
 }

@@ -3,6 +3,8 @@
 
 package import CurlTransfer
 package import RunCore
+import RunExecutor
+package import RunPlan
 import RunPorts
 package import RunVocabulary
 import Synchronization
@@ -21,10 +23,16 @@ package final class CurlRequestRunner: RequestRunner {
     }
 
     private let transfer: CurlTransfer
+    private let inventory: Inventory?
+    private let secrets: ConfiguredSecrets
     private let state = Mutex(State())
 
-    package init(transfer: CurlTransfer) {
+    /// Makes a runner that applies the endpoints of `inventory` to each request.
+    package init(transfer: CurlTransfer, inventory: Inventory? = nil, secrets: ConfiguredSecrets = ConfiguredSecrets())
+    {
         self.transfer = transfer
+        self.inventory = inventory
+        self.secrets = secrets
     }
 
     package func send(_ act: Act) async -> CommandReport {
@@ -55,8 +63,14 @@ package final class CurlRequestRunner: RequestRunner {
         guard case .request(let request) = act.command else {
             return CommandReport(.notSent(reason: "it is no request"))
         }
-        let http = Self.http(request, of: act)
-        let task = Task { [transfer = self.transfer] in
+        var http = Self.http(request, of: act)
+        let used: [Secret<String>]
+        do {
+            used = try http.apply(self.inventory?.endpoint(for: http.url), secrets: self.secrets)
+        } catch {
+            return Self.report(TransferError(.badRequest, error.message), of: act, isRepeated: isRepeated)
+        }
+        let task = Task { [transfer = self.transfer, http] in
             do throws(TransferError) {
                 return Self.report(try await transfer.perform(http))
             } catch {
@@ -79,7 +93,7 @@ package final class CurlRequestRunner: RequestRunner {
             state.underWay[act.effect] = nil
             return state.stopped.remove(act.effect) != nil
         }
-        return wasStopped ? Self.stopped(report) : report
+        return SecretBook(masking: used).mask(wasStopped ? Self.stopped(report) : report)
     }
 
     private static func http(_ request: Act.Request, of act: Act) -> HTTPRequest {

@@ -19,7 +19,8 @@ extension LiveProbeRunner {
         }
         let servers: [HostAndPort]
         if let server = asked.server {
-            guard let known = HostAndPort(server) ?? HostAndPort(host: server, port: 53) else {
+            guard let known = HostAndPort(server) ?? HostAndPort("\(server):53") ?? HostAndPort(host: server, port: 53)
+            else {
                 return ["problem": .string("'\(server)' is no address of a name server")]
             }
             servers = [known]
@@ -50,6 +51,12 @@ extension LiveProbeRunner {
                 let reply = try await self.prober.resolve(question, at: server.host, port: server.port, timeout: share)
                 areAllClosed = false
                 switch reply {
+                case .success(let answer) where answer.gap != nil:
+                    hasAnswered = true
+                    let reason = answer.gap == .alias ? "returned only a CNAME" : "refers to other servers"
+                    problems.append(
+                        "\(server.host) \(reason) for '\(asked.name)'; use a recursive resolver as 'server'"
+                    )
                 case .success(let answer) where answer.code == 0 || answer.code == 3:
                     return [
                         "answered": .bool(true), "addresses": .strings(answer.addresses),

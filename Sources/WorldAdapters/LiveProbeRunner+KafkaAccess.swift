@@ -16,8 +16,8 @@ extension LiveProbeRunner {
             let identity = encryption.certificate.map {
                 TLSConnection.Identity(certificate: $0, key: encryption.key ?? $0)
             }
-            found.dial = { endpoint, timeout throws(KafkaProblem) in
-                try await EncryptedStream.open(endpoint, timeout, trusting: authorities, as: identity)
+            found.dial = { [prober = self.prober] endpoint, timeout throws(KafkaProblem) in
+                try await EncryptedStream.open(endpoint, timeout, trusting: authorities, as: identity, prober: prober)
             }
         }
         if let login = access?.login, let mechanism = KafkaLogin.Mechanism(rawValue: login.mechanism.rawValue) {
@@ -41,8 +41,10 @@ private struct EncryptedStream: KafkaStream {
         _ endpoint: KafkaEndpoint,
         _ timeout: Duration,
         trusting authorities: String?,
-        as identity: TLSConnection.Identity?
+        as identity: TLSConnection.Identity?,
+        prober: SocketProber
     ) async throws(KafkaProblem) -> EncryptedStream {
+        let deadline = ContinuousClock.now + timeout
         let handshake = TLSHandshake(
             address: endpoint.address,
             port: endpoint.port,
@@ -55,6 +57,7 @@ private struct EncryptedStream: KafkaStream {
                 peer: endpoint.text
             )
         } catch {
+            let error = await prober.confirming(error, at: endpoint.address, port: endpoint.port, by: deadline)
             let reason: KafkaProblem.Reason =
                 error.code == .tlsFailed ? .encryption(error.message) : .connection(error.outcome(in: .connect))
             throw KafkaProblem(reason: reason, peer: endpoint.text, action: "connect")

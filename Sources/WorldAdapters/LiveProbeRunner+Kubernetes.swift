@@ -12,17 +12,24 @@ extension LiveProbeRunner {
 
     func askKubernetes(
         _ asked: KubernetesQuestion<String>,
-        by access: KubernetesAccess?,
+        in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
-        guard let access else {
+        guard let access = inventory.kubernetes else {
             return ["problem": .string("the configuration does not say where the API is: kubernetes: { url: … }")]
         }
         for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesQuestion<String>.isName(name) {
             return ["problem": .string("Kubernetes has nothing that is called '\(name)'")]
         }
-        guard let base = Self.base(of: access.url) else {
-            return ["problem": .string("'\(access.url)' is no address of HTTP without a '?' or '#'")]
+        var used: [Secret<String>] = []
+        let base: String
+        do throws(ConfiguredSecrets.Missing) {
+            guard let known = Self.base(of: try self.secrets.unlimited.reveal(access.url, used: &used)) else {
+                return ["problem": Self.invalidBase]
+            }
+            base = known
+        } catch {
+            return ["problem": .string(error.message)]
         }
         let pods = "\(base)/api/v1/namespaces/\(asked.namespace)/pods"
         let url = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(Self.escaped(asked.selector ?? ""))"
@@ -33,12 +40,52 @@ extension LiveProbeRunner {
             do throws(SecretReading.Problem) {
                 // In a pod the file of a service account may be read by all who are in there.
                 let token = try SecretReading.read(source, evenIfExposed: true).reveal()
+                used.append(Secret(token))
                 request.headers.append(HTTPHeader("Authorization", "Bearer \(token)"))
             } catch {
                 return ["problem": .string("the token for Kubernetes is not to be had: \(error.message)")]
             }
         }
-        return await self.askForJSON(request, timeout) { KubernetesAnswer(asked, $0, $1).facts }
+        let deadline = ContinuousClock.now + timeout.duration
+        var facts = await self.askForJSON(request, in: inventory, timeout) { KubernetesAnswer(asked, $0, $1).facts }
+        if facts["pods"] == .int(0),
+            let problem = await self.doubt(about: asked.namespace, at: base, like: request, in: inventory, by: deadline)
+        {
+            facts = facts.filter { ["answered", "latency"].contains($0.key) }
+            facts["problem"] = .string(problem)
+        }
+        return Self.masking(used, in: facts)
+    }
+
+    /// The reason why a namespace may not exist; `nil` if it does.
+    ///
+    /// The API reports a pod in a mistyped namespace exactly like a deleted pod.
+    private func doubt(
+        about namespace: String,
+        at base: String,
+        like request: HTTPRequest,
+        in inventory: Inventory,
+        by deadline: ContinuousClock.Instant
+    ) async -> String? {
+        func get(_ path: String) async -> JSON? {
+            var request = request
+            request.url = "\(base)/api/v1/\(path)"
+            var answer: JSON?
+            _ = await self.askForJSON(request, in: inventory, Milliseconds(deadline - .now)) { _, json in
+                answer = json
+                return [:]
+            }
+            return answer
+        }
+        let pods = await get("namespaces/\(namespace)/pods?limit=1")?["items"]?.arrayValue
+        if pods?.isEmpty == false { return nil }
+        let answer = await get("namespaces/\(namespace)")
+        if answer?["kind"]?.stringValue == "Namespace" { return nil }
+        if answer?["reason"]?.stringValue == "NotFound" { return "the namespace '\(namespace)' does not exist" }
+        // An account that may list pods here but not everywhere has a RoleBinding here, so the namespace exists.
+        if pods != nil, await get("pods?limit=1")?["reason"]?.stringValue == "Forbidden" { return nil }
+        return "no pod was found, and the namespace '\(namespace)' may not exist; "
+            + "check its name, and allow the account to 'get' it"
     }
 }
 
@@ -138,18 +185,31 @@ private struct Pod {
         }
         let condition = status["conditions"]?.arrayValue?.first { $0["type"]?.stringValue == "Ready" }
         let containers = status["containerStatuses"]?.arrayValue ?? []
+        // Sidecars are init containers too.
+        let initContainers = status["initContainerStatuses"]?.arrayValue ?? []
         let isLeaving = metadata["deletionTimestamp"]?.stringValue != nil
         self.name = MetricText.cut(name)
         self.namespace = namespace
         self.phase = MetricText.cut(phase)
         self.isReady = condition?["status"]?.stringValue == "True" && !isLeaving
         let waiting = containers.compactMap { $0["state"]?["waiting"]?["reason"]?.stringValue }
-        let reasons = (isLeaving ? ["Terminating"] : []) + waiting + [condition?["reason"]?.stringValue ?? phase]
+        var reasons = isLeaving ? ["Terminating"] : []
+        reasons += initContainers.compactMap(Self.initFailure) + waiting
+        reasons.append(condition?["reason"]?.stringValue ?? phase)
         self.reason = self.isReady ? "" : MetricText.cut(reasons[0])
         // A number that is none of a count would add up to nonsense.
-        self.restarts = containers.reduce(0) { sum, container in
+        self.restarts = (initContainers + containers).reduce(0) { sum, container in
             sum + min(max(0, container["restartCount"]?.intValue ?? 0), Int64(Int32.max))
         }
+    }
+
+    /// The failure of an init container as kubectl shows it, such as `Init:CrashLoopBackOff`.
+    private static func initFailure(_ container: JSON) -> String? {
+        if let ended = container["state"]?["terminated"], ended["exitCode"]?.intValue != 0 {
+            return "Init:\(ended["reason"]?.stringValue ?? "Error")"
+        }
+        let waiting = container["state"]?["waiting"]?["reason"]?.stringValue
+        return waiting.flatMap { $0 == "PodInitializing" ? nil : "Init:\($0)" }
     }
 
     var hasEnded: Bool {

@@ -7,19 +7,28 @@ import RunVocabulary
 
 /// Numbers of Prometheus, and of Java through Jolokia: both answer over HTTP in JSON.
 extension LiveProbeRunner {
-    func askPrometheus(_ asked: PrometheusQuestion<String>, _ timeout: Milliseconds) async -> [String: Fact] {
+    func askPrometheus(
+        _ asked: PrometheusQuestion<String>,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
         guard let base = Self.base(of: asked.url) else {
-            return ["problem": .string("'\(asked.url)' is no address of HTTP without a '?' or '#'")]
+            return ["problem": Self.invalidBase]
         }
         let url = "\(base)/api/v1/query?query=\(Self.escaped(asked.query))&timeout=\(timeout.count)ms"
-        return await self.askForJSON(HTTPRequest(url: url), timeout, PrometheusAnswer.facts)
+        return await self.askForJSON(HTTPRequest(url: url), in: inventory, timeout, PrometheusAnswer.facts)
     }
 
-    func askJMX(_ asked: JMXQuestion<String>, of node: Node?, _ timeout: Milliseconds) async -> [String: Fact] {
+    func askJMX(
+        _ asked: JMXQuestion<String>,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
         let url: String
         if let whole = asked.url {
             guard let base = Self.base(of: whole) else {
-                return ["problem": .string("'\(whole)' is no address of HTTP without a '?' or '#'")]
+                return ["problem": Self.invalidBase]
             }
             url = "\(base)/"
         } else {
@@ -27,7 +36,7 @@ extension LiveProbeRunner {
             else {
                 return ["problem": .string("there is no port '\(asked.port ?? "")' to ask")]
             }
-            url = "http://\(node.host.contains(":") ? "[\(node.host)]" : node.host):\(port)/jolokia/"
+            url = "http://\(WebURL.bracketed(node.host)):\(port)/jolokia/"
         }
         let members = [
             JSONMember("type", "read"), JSONMember("mbean", .string(asked.mbean)),
@@ -40,42 +49,28 @@ extension LiveProbeRunner {
             headers: [HTTPHeader("Content-Type", "application/json")],
             body: body.bytes
         )
-        return await self.askForJSON(request, timeout, JolokiaAnswer.facts)
+        return await self.askForJSON(request, in: inventory, timeout, JolokiaAnswer.facts)
     }
 
     func askForJSON(
         _ request: HTTPRequest,
+        in inventory: Inventory,
         _ timeout: Milliseconds,
         _ read: (_ status: Int, _ json: JSON) -> [String: Fact]
     ) async -> [String: Fact] {
-        guard let transfer = self.transfer else {
-            return ["problem": .string("'\(request.origin)' cannot be asked from here")]
-        }
-        var request = request
-        request.timeout = timeout.duration
-        request.connectTimeout = timeout.duration
-        request.trustedAuthorities = request.trustedAuthorities ?? self.trustedAuthorities
-        do throws(TransferError) {
-            let response = try await transfer.perform(request)
-            var facts: [String: Fact]
+        await self.send(request, in: inventory, timeout) { response in
             do throws(JSONError) {
-                facts = read(response.status, try JSON(parsing: response.body))
+                return read(response.status, try JSON(parsing: response.body))
             } catch {
                 let kind = response.header("Content-Type") ?? "nothing that it names"
-                facts = ["problem": .string("status \(response.status) and no JSON (\(kind)): \(error)")]
-            }
-            facts["answered"] = .bool(true)
-            facts["latency"] = .span(Milliseconds(response.duration))
-            return facts
-        } catch {
-            switch error.code {
-            case .refused: return ["answered": .bool(false), "problem": .string("connection refused")]
-            case .malformedReply: return ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
-            case .tooLarge: return ["answered": .bool(true), "problem": .string(error.message)]
-            default: return ["problem": .string(error.message)]
+                let hint = [401, 403].contains(response.status) ? "; check 'endpoints' in the configuration" : ""
+                return ["problem": .string("status \(response.status) and no JSON (\(kind)): \(error)\(hint)")]
             }
         }
     }
+
+    /// The problem with a URL that ``base(of:)`` refuses; the URL is left out, because it may hold a password.
+    static let invalidBase = Fact.string("the URL must start with http:// or https://, and must not contain '?' or '#'")
 
     /// Without the slash at its end.
     static func base(of url: String) -> String? {
@@ -115,6 +110,9 @@ enum PrometheusAnswer {
             let text = json["error"]?.stringValue ?? "the answer says neither 'success' nor an error"
             return ["problem": .string(MetricText.cut("\(kind): \(text)"))]
         }
+        if let warning = self.missingData(json) {
+            return ["problem": .string(MetricText.cut("the result may be incomplete: \(warning)"))]
+        }
         guard let kind = json["data"]?["resultType"]?.stringValue, let result = json["data"]?["result"] else {
             return ["problem": .string("not Prometheus: the answer has no result")]
         }
@@ -142,6 +140,18 @@ enum PrometheusAnswer {
             return ["problem": .string(MetricText.cut("the query gives a \(kind), which is no number of one moment"))]
         }
         return ["problem": .string("not Prometheus: a \(kind) of another form")]
+    }
+
+    /// The server's warnings that it could not read all data; `nil` if there are none.
+    ///
+    /// Warnings that start with "PromQL" are advice about the query. VictoriaMetrics sets `isPartial` instead.
+    private static func missingData(_ json: JSON) -> String? {
+        let warnings = (json["warnings"]?.arrayValue ?? []).map { $0.stringValue ?? $0.text }
+            .filter { !$0.hasPrefix("PromQL") }
+        guard warnings.isEmpty else {
+            return warnings.joined(separator: "; ")
+        }
+        return json["isPartial"]?.boolValue == true ? "the server marked it as partial" : nil
     }
 
     private static func sample(_ series: JSON) -> Fact.Sample? {

@@ -56,9 +56,9 @@ extension LiveProbeRunner {
             if case .kafka(let ask) = question {
                 await self.askKafka(ask, of: node, in: inventory, timeout)
             } else {
-                await self.ask(question, of: node, in: inventory, timeout)
+                await self.ask(question, revealing: self.secrets.unlimited, of: node, in: inventory, timeout)
             }
-        let judged = monitor.judged(facts, about: node, asking: question)
+        let judged = self.judge(facts, by: monitor, about: node, asking: question)
         return await self.seenByOthers(judged, of: node, asking: question, in: inventory, timeout)
     }
 }

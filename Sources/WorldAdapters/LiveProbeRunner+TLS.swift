@@ -7,7 +7,12 @@ import RunVocabulary
 
 /// Handshakes, and what certificates say.
 extension LiveProbeRunner {
-    func askTLS(_ asked: TLSQuestion<String>, of node: Node?, _ timeout: Milliseconds) async -> [String: Fact] {
+    func askTLS(
+        _ asked: TLSQuestion<String>,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
             return ["problem": .string("TLS cannot be asked from here")]
         }
@@ -25,12 +30,13 @@ extension LiveProbeRunner {
             }
             place = known
         }
+        let endpoint = inventory.endpoint(for: "https://\(WebURL.bracketed(asked.name ?? place.host)):\(place.port)")
         let handshake = TLSHandshake(
             address: place.host,
             port: place.port,
             name: asked.name,
             timeout: timeout.duration,
-            trustedAuthorities: self.trustedAuthorities
+            trustedAuthorities: endpoint?.authorities ?? self.trustedAuthorities
         )
         let start = ContinuousClock.now
         do throws(TransferError) {
@@ -38,6 +44,12 @@ extension LiveProbeRunner {
             facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
             return facts
         } catch {
+            let error = await self.prober.confirming(
+                error,
+                at: place.host,
+                port: place.port,
+                by: start + timeout.duration
+            )
             switch error.code {
             case .refused: return ["answered": .bool(false), "problem": .string("connection refused")]
             default: return ["problem": .string(error.message)]

@@ -32,6 +32,8 @@ package struct LiveProbeRunner: ProbeRunner {
     /// Where the system's name servers stand.
     let resolverFile: String
     let observationTimeout: Milliseconds
+    /// The values behind the references in monitors, endpoints and probe steps.
+    package var secrets: ConfiguredSecrets
 
     /// Makes a runner to which a node is unknown that takes longer than the time-out to tell its facts.
     package init(
@@ -41,7 +43,8 @@ package struct LiveProbeRunner: ProbeRunner {
         trustedAuthorities: String? = nil,
         resolverFile: String = "/etc/resolv.conf",
         observationTimeout: Milliseconds = Inventory.lookTimeout,
-        requests: RequestLedger = RequestLedger()
+        requests: RequestLedger = RequestLedger(),
+        secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
         self.prober = prober
         self.client = client
@@ -50,15 +53,15 @@ package struct LiveProbeRunner: ProbeRunner {
         self.resolverFile = resolverFile
         self.observationTimeout = observationTimeout
         self.requests = requests
+        self.secrets = secrets
     }
 
     package var executor: (any TaskExecutor)? { self.prober.executor }
 
     package func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
         guard !order.targets.isEmpty else {
-            return [
-                ProbeReport(target: nil, facts: await self.ask(order.question, of: nil, in: inventory, order.timeout))
-            ]
+            let facts = await self.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
+            return [ProbeReport(target: nil, facts: facts)]
         }
         var width = Self.width
         if case .kafka = order.question { width = Self.brokerWidth }
@@ -69,7 +72,7 @@ package struct LiveProbeRunner: ProbeRunner {
             if case .kafka(let questions) = order.question {
                 return await self.askKafka(questions, of: node, in: inventory, order.timeout)
             }
-            return await self.ask(order.question, of: node, in: inventory, order.timeout)
+            return await self.ask(order.question, revealing: self.secrets, of: node, in: inventory, order.timeout)
         }
     }
 
@@ -114,12 +117,12 @@ package struct LiveProbeRunner: ProbeRunner {
         case (.zookeeper(let questions), let node?):
             await self.askZooKeeper(questions, of: node, in: inventory, timeout)
         case (.http(let url, let port, let path), let node):
-            await self.askHTTP(url: url, port: port, path: path, of: node, timeout)
-        case (.tls(let question), let node): await self.askTLS(question, of: node, timeout)
-        case (.prometheus(let question), _): await self.askPrometheus(question, timeout)
+            await self.askHTTP(url: url, port: port, path: path, of: node, in: inventory, timeout)
+        case (.tls(let question), let node): await self.askTLS(question, of: node, in: inventory, timeout)
+        case (.prometheus(let question), _): await self.askPrometheus(question, in: inventory, timeout)
         case (.dns(let question), _): await self.askDNS(question, timeout)
-        case (.jmx(let question), let node): await self.askJMX(question, of: node, timeout)
-        case (.kubernetes(let question), _): await self.askKubernetes(question, by: inventory.kubernetes, timeout)
+        case (.jmx(let question), let node): await self.askJMX(question, of: node, in: inventory, timeout)
+        case (.kubernetes(let question), _): await self.askKubernetes(question, in: inventory, timeout)
         case (.ssh(let words), let node?): await self.askSSH(words, of: node, timeout)
         case (.kafka, _), (_, nil): ["problem": .string("the probe needs a target")]
         }
@@ -152,22 +155,28 @@ package struct LiveProbeRunner: ProbeRunner {
         port: String?,
         path: String,
         of node: Node?,
+        in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         let address: String
         let number: UInt16
         var asked = path
         if let url {
-            guard let parts = PlainURL(url) else {
+            guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil
+            else {
                 // The address is not repeated: there may be a password in it.
                 return url.hasPrefix("https://") || url.hasPrefix("http://")
-                    ? await self.askHTTPS(url, timeout)
+                    ? await self.askHTTPS(url, in: inventory, timeout)
                     : ["problem": .string("the address begins neither with 'http://' nor with 'https://'")]
             }
-            (address, number, asked) = (parts.host, parts.port, parts.path)
+            (address, number, asked) = (parts.host, parts.port, parts.target)
         } else {
             guard let node, let port, let known = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
                 return ["problem": .string("there is no port '\(port ?? "")' to ask")]
+            }
+            let url = "http://\(WebURL.bracketed(node.host)):\(known)\(path)"
+            if path.hasPrefix("/"), inventory.endpoint(for: url) != nil {
+                return await self.askHTTPS(url, in: inventory, timeout)
             }
             (address, number) = (node.host, known)
         }
@@ -294,35 +303,5 @@ extension ZooKeeperReport {
             facts["data"] = .string(self.data.rawValue)
         }
         return facts
-    }
-}
-
-/// `http://host:port/path`, and nothing more: what needs TLS or a proxy is not a probe of a socket.
-struct PlainURL {
-    let host: String
-    let port: UInt16
-    let path: String
-
-    init?(_ text: String) {
-        guard text.hasPrefix("http://") else {
-            return nil
-        }
-        let rest = text.dropFirst("http://".count)
-        let slash = rest.firstIndex(of: "/") ?? rest.endIndex
-        let authority = rest[..<slash]
-        guard !authority.isEmpty, !authority.contains("@") else {
-            return nil
-        }
-        self.path = slash == rest.endIndex ? "/" : String(rest[slash...])
-        guard let colon = authority.lastIndex(of: ":") else {
-            self.host = String(authority)
-            self.port = 80
-            return
-        }
-        guard let port = UInt16(authority[authority.index(after: colon)...]) else {
-            return nil
-        }
-        self.host = String(authority[..<colon])
-        self.port = port
     }
 }

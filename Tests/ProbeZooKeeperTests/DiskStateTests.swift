@@ -196,11 +196,26 @@ import Testing
         }
     }
 
+    @Test func `complete logs without a snapshot are unknown, because some servers start from them`() throws {
+        let folder = try self.whole()
+        try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/snapshot.0"))
+        let verdict = try self.state(folder).verdict
+        guard case .unknown(let reason) = verdict else {
+            Issue.record("\(verdict)")
+            return
+        }
+        #expect(reason.contains("snapshot.trust.empty"))
+    }
+
     @Test func `what a server would refuse is damaged`() throws {
         let table: [(String, (Folder) throws -> Void)] = [
             (
-                "there are transaction logs and no snapshot; a server refuses to start from that",
+                "there is no snapshot, and the transaction logs do not start at the first transaction",
                 {
+                    try FileManager.default.moveItem(
+                        at: $0.url.appending(path: "version-2/log.100000001"),
+                        to: $0.url.appending(path: "version-2/log.100000005")
+                    )
                     try FileManager.default.removeItem(at: $0.url.appending(path: "version-2/snapshot.0"))
                 }
             ),

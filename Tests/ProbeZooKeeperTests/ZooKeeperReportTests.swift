@@ -112,6 +112,19 @@ import Testing
         }
     }
 
+    @Test func `server_stats decides what an empty zabstate means`() throws {
+        var answers = ZooKeeperAnswers(zabState: .object(try JSON(parsing: AdminServerTests.zabStateWithoutQuorum)))
+        answers.statistics = .object(
+            try JSON(parsing: AdminServerTests.statistics.replacing("follower", with: "standalone"))
+        )
+        let standalone = ZooKeeperReport(merging: answers)
+        #expect(standalone.serving == true && standalone.mode == .standalone && standalone.problem == nil)
+        answers.statistics = .notServing
+        #expect(ZooKeeperReport(merging: answers).serving == false)
+        answers.statistics = .unknown(.timedOut(phase: .reply))
+        #expect(ZooKeeperReport(merging: answers).serving == nil)
+    }
+
     @Test func `zabstate speaks for a member whose client port is silent`() throws {
         let broadcasting = AdminAnswer.object(try JSON(parsing: AdminServerTests.zabState))
         let alone = AdminAnswer.object(try JSON(parsing: AdminServerTests.zabStateWithoutQuorum))

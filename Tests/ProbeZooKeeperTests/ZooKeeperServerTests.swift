@@ -52,7 +52,7 @@ struct ZooKeeperServerTests {
 
         try await self.useSession(of: server)
 
-        let answers = await server.probe.ask([.srvr, .mntr, .clusterID], using: self.prober)
+        let answers = await server.probe.ask([.srvr, .mntr, .zabState, .clusterID], using: self.prober)
         let report = ZooKeeperReport(merging: answers)
         #expect(report.serving == true)
         #expect(report.clusterID == "xyz")
@@ -288,7 +288,8 @@ struct ZooKeeperServerTests {
         #expect(server.waitForExit() != 0)
 
         try FileManager.default.removeItem(at: snapshot)
-        guard case .damaged = try self.diskState(of: server).verdict else {
+        // Whether a server starts from logs alone depends on its version and settings.
+        guard case .unknown(let reason) = try self.diskState(of: server).verdict, reason.contains("no snapshot") else {
             Issue.record("logs without a snapshot went unseen")
             return
         }

@@ -89,7 +89,7 @@ import Testing
         #expect(response.status == 404)
         #expect(
             String(decoding: response.body, as: UTF8.self)
-                == "GET /x?y=1 HTTP/1.0\r\nHost: 127.0.0.1:\(server.port)\r\nUser-Agent: selfheal\r\nAccept: */*\r\n"
+                == "GET /x?y=1 HTTP/1.1\r\nHost: 127.0.0.1:\(server.port)\r\nUser-Agent: selfheal\r\nAccept: */*\r\n"
                 + "Connection: close\r\n\r\n"
         )
     }
@@ -116,6 +116,24 @@ import Testing
             Issue.record("the request was sent")
             return
         }
+    }
+
+    @Test(arguments: [
+        (SocketReply.Outcome.tooLong, "HTTP/1.1 200 OK\r\nContent-Length: 9000000\r\n\r\nok"),
+        (.tooLong, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\no\r\nffff\r\nk"),
+        (.completed, "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\nHTTP/1.1 200 OK\r\n\r\nok"),
+        (.timedOut(phase: .reply), "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n"),
+    ])
+    func `a long body, an interim response or an open connection does not hide the status`(
+        outcome: SocketReply.Outcome,
+        text: String
+    ) {
+        let answer = HTTPProbe.answer(from: SocketReply(outcome: outcome, bytes: text.bytes, totalDuration: .zero))
+        guard case .answered(let response) = answer else {
+            Issue.record("\(answer)")
+            return
+        }
+        #expect(response.status == 200 && response.body == "ok".bytes)
     }
 
     @Test func `a refused port stays a refusal`() async throws {

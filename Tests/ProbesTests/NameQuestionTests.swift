@@ -39,6 +39,25 @@ import Testing
         #expect(try Self.question().answer(in: bytes).addresses == ["192.0.2.1", "10.0.0.255"])
     }
 
+    @Test func `a referral and an unresolved CNAME are not an empty answer`() throws {
+        func gap(_ flags: UInt16, answers: [UInt8] = [], authorities: [UInt8] = []) throws -> NameQuestion.Answer.Gap? {
+            var bytes = Self.answer((answers + authorities).map { Self.record(Self.name, type: $0, [0]) }, flags: flags)
+            (bytes[7], bytes[9]) = (UInt8(answers.count), UInt8(authorities.count))
+            return try Self.question().answer(in: bytes).gap
+        }
+        let (ns, cname, soa): (UInt8, UInt8, UInt8) = (2, 5, 6)
+        let (plain, authoritative, recursive): (UInt16, UInt16, UInt16) = (0x8100, 0x8500, 0x8180)
+        #expect(try gap(plain, authorities: [ns]) == .referral)
+        #expect(try gap(recursive, authorities: [ns]) == .referral)
+        #expect(try gap(plain) == .referral)
+        #expect(try gap(authoritative, answers: [cname]) == .alias)
+        #expect(try gap(authoritative, answers: [cname], authorities: [ns]) == .alias)
+        #expect(try gap(authoritative, answers: [cname], authorities: [soa]) == nil)
+        #expect(try gap(authoritative) == nil)
+        #expect(try gap(recursive, authorities: [soa, ns]) == nil)
+        #expect(try gap(recursive, answers: [cname]) == nil)
+    }
+
     @Test func `the name may come back in another case, and a code without records is told`() throws {
         var bytes = Self.answer([Self.record([0xC0, 0x0C], [1, 2, 3, 4])])
         bytes[13] = 0x41

@@ -99,6 +99,7 @@ import Testing
                 "kubernetes: { url: 'https://a' }, monitoring: { monitors: [{ kubernetes: { ?, namespace: n, pod: p } }] }"
             ),
             ("kubernetes", "kubernetes: { ?, url: 'https://a' }"),
+            ("endpoint", "endpoints: [{ ?, url: 'https://a' }]"),
             ("kafka_controller_access", "kafka: { controllers: { ? } }"),
             ("kafka_access", "kafka: { ? }"), ("kafka_tls", "kafka: { tls: { ? } }"),
             ("kafka_sasl", "kafka: { tls: true, sasl: { ?, mechanism: PLAIN, user: u, password: '${P}' } }"),

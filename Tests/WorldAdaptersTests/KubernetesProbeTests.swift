@@ -42,6 +42,7 @@ import Testing
         _ answers: [String: String],
         token: String? = nil
     ) throws -> (server: ScriptedServer, access: KubernetesAccess) {
+        let answers = answers.merging(["/api/v1/namespaces/kafka": #"{"kind":"Namespace"}"#]) { own, _ in own }
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
                 let path = request.head.first?.split(separator: " ").dropFirst().first.map(String.init) ?? ""
@@ -147,6 +148,43 @@ import Testing
             let facts = try await look(selector)
             #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
         }
+    }
+
+    @Test func `a missing pod is a fact only in a namespace that exists`() async throws {
+        let forbidden = #"{"kind":"Status","reason":"Forbidden"}"#
+        let (server, access) = try Self.server([
+            "/api/v1/namespaces/kafak/pods?labelSelector=a": Self.list([]),
+            "/api/v1/namespaces/busy/pods?limit=1": Self.list([Self.pod("other", in: "busy")]),
+            "/api/v1/namespaces/hidden": forbidden, "/api/v1/namespaces/hidden/pods?limit=1": Self.list([]),
+            "/api/v1/pods?limit=1": Self.list([]),
+        ])
+        defer { server.stop() }
+        for question in [Question(namespace: "kafak", pod: "kafka-0"), Question(namespace: "kafak", selector: "a")] {
+            let facts = try await Self.look(question, access)
+            #expect(facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
+            #expect(facts.problemText == "the namespace 'kafak' does not exist")
+        }
+        #expect(try await Self.look(Question(namespace: "busy", pod: "kafka-0"), access)["ready"] == .bool(false))
+        let hidden = try await Self.look(Question(namespace: "hidden", pod: "kafka-0"), access)
+        #expect(hidden["ready"] == nil && hidden.problemText.contains("may not exist"), "\(hidden)")
+
+        // A Role, unlike a ClusterRole, proves that its namespace exists.
+        let (other, scoped) = try Self.server([
+            "/api/v1/namespaces/kafka": forbidden, "/api/v1/namespaces/kafka/pods?limit=1": Self.list([]),
+            "/api/v1/pods?limit=1": forbidden,
+        ])
+        defer { other.stop() }
+        #expect(try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), scoped)["ready"] == .bool(false))
+    }
+
+    @Test func `a failing init container gives the reason and the restarts`() throws {
+        let pod = Self.pod("kafka-0", ready: "False", phase: "Pending", waiting: "PodInitializing").replacing(
+            #""containerStatuses""#,
+            with: #""initContainerStatuses":[{"restartCount":0,"state":{"terminated":{"exitCode":0}}},"#
+                + #"{"restartCount":17,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}],"containerStatuses""#
+        )
+        let facts = KubernetesAnswer(Question(namespace: "kafka", pod: "kafka-0"), 200, try JSON(parsing: pod)).facts
+        #expect(facts["reason"] == .string("Init:CrashLoopBackOff") && facts["restarts"] == .int(17), "\(facts)")
     }
 
     @Test func `the token is read for each question`() async throws {

@@ -19,6 +19,7 @@ enum ProbeBench {
         _ question: ProbeOrder.Question,
         at node: Node? = nil,
         trusting authorities: String? = nil,
+        endpoints: [HTTPEndpoint]? = nil,
         resolverFile: String = "/dev/null",
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
@@ -33,7 +34,8 @@ enum ProbeBench {
             resolverFile: resolverFile
         )
         let order = ProbeOrder(question: question, targets: node.map { [$0.name] } ?? [], timeout: timeout)
-        let inventory = Inventory(clusterName: "practice", clusterID: "", nodes: node.map { [$0] } ?? [], services: [])
+        var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: node.map { [$0] } ?? [], services: [])
+        inventory.endpoints = endpoints
         let reports = await runner.probe(order, in: inventory)
         await transfer.shutdown()
         await client.shutDown()

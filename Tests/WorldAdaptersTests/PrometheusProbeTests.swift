@@ -145,7 +145,7 @@ import Testing
         }
         for url in ["ftp://a", "prometheus:9090", "http://a?b", "http://a#b"] {
             let facts = try await Self.look("up", at: url)
-            #expect(facts["answered"] == nil && facts.problemText.contains("no address of HTTP"), "\(facts)")
+            #expect(facts["answered"] == nil && facts.problemText.contains("must start with http://"), "\(facts)")
         }
     }
 }

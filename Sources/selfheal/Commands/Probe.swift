@@ -143,7 +143,8 @@ struct ProbeCommand: AsyncParsableCommand {
             client: client,
             transfer: transfer,
             observationTimeout: timeout,
-            requests: RequestLedger(storeFolder: configuration.storeFolder)
+            requests: RequestLedger(storeFolder: configuration.storeFolder),
+            secrets: configuration.secrets
         )
         let reports: [ProbeReport]
         if let question {

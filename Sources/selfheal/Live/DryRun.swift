@@ -32,7 +32,13 @@ struct DryRun {
         let client = try SSHClient()
         let transfer = CurlTransfer()
         let requests = RequestLedger(storeFolder: self.configuration.storeFolder)
-        let eyes = LiveProbeRunner(prober: prober, client: client, transfer: transfer, requests: requests)
+        let eyes = LiveProbeRunner(
+            prober: prober,
+            client: client,
+            transfer: transfer,
+            requests: requests,
+            secrets: self.configuration.secrets.limited(to: self.binding)
+        )
         let clock = SystemWallClock()
         var machine = RunMachine(binding: self.binding)
         var inbox: [RunEvent] = [.started(at: clock.now)]

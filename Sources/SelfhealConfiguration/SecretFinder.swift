@@ -1,0 +1,222 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+
+/// Finds the passwords, tokens and keys in one value of the configuration.
+///
+/// ``SecretWords`` masks whole values for display and may mask too much. This finds exact ranges, because the rest of
+/// the value, such as the host of a URL, is stored with the run.
+struct SecretFinder {
+    private static let secretEndings = [
+        "password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "credentials", "authorization",
+        "apikey", "accesskey", "secretkey", "privatekey", "routingkey", "signingkey", "integrationkey", "licensekey",
+        "authkey", "jaas", "jaasconfig", "jwt", "cookie", "bearer", "webhook", "webhookurl", "authheader",
+    ]
+    /// Last words that mean a secret only in a query, in a header, or for a value from the environment.
+    private static let likelyWords: Set<String> = ["key", "auth", "sig", "signature", "hook", "login", "session"]
+    /// Last words of names whose values are not secret, as in `password_file`.
+    private static let plainWords: Set<String> = [
+        "host", "hostname", "address", "port", "name", "user", "username", "id", "file", "path", "dir", "url", "env",
+        "namespace", "version", "ttl", "timeout", "limit", "count", "size", "seconds", "ms", "days", "type",
+    ]
+
+    /// The text, with `0` for each byte of a `${{ … }}` expression.
+    private let bytes: [UInt8]
+    /// The variables that are secret whatever their names.
+    private let known: Set<String>
+    private let expressions: [Range<Int>]
+    private let substitutions: [EnvironmentExpansion.Substitution]
+
+    init(_ text: String, substitutions: [EnvironmentExpansion.Substitution], known: Set<String>) {
+        var bytes = Array(text.utf8)
+        var expressions: [Range<Int>] = []
+        while let start = bytes.firstRange(of: "${{".utf8),
+            let end = bytes[start.upperBound...].firstRange(of: "}}".utf8)
+        {
+            let range = start.lowerBound..<end.upperBound
+            expressions.append(range)
+            bytes.replaceSubrange(range, with: repeatElement(UInt8(ascii: "0"), count: range.count))
+        }
+        self.bytes = bytes
+        self.expressions = expressions
+        self.substitutions = substitutions
+        self.known = known
+    }
+
+    // MARK: Names
+
+    /// Whether a value of this name is a secret, as for `api_token`, `PGPASSWORD` or `--client-secret`.
+    static func isSecret(name: String) -> Bool {
+        let words = self.words(of: name)
+        let joined = words.joined()
+        return ["pass", "pw"].contains(words.last ?? "") || self.secretEndings.contains { joined.hasSuffix($0) }
+    }
+
+    /// Also accepts ambiguous names, such as `key` and `TOKEN_PROD`.
+    static func isLikelySecret(name: String) -> Bool {
+        let words = self.words(of: name)
+        guard let last = words.last else {
+            return false
+        }
+        return self.isSecret(name: name) || self.likelyWords.contains(last)
+            || !self.plainWords.contains(last) && words.contains { self.isSecret(name: $0) }
+    }
+
+    private static func words(of name: String) -> [String] {
+        name.lowercased().split { !$0.isLetter }.map(String.init)
+    }
+
+    // MARK: Ranges
+
+    /// The ranges that came from variables with the name of a secret.
+    private var secretVariables: [Range<Int>] {
+        self.substitutions.filter { self.known.contains($0.name) || Self.isLikelySecret(name: $0.name) }.map {
+            self.withoutOrigin($0.range)
+        }
+        .filter { range in !range.isEmpty && !self.origins.contains { $0.host.overlaps(range) } }
+    }
+
+    /// The secret variables inside the string literals of an expression; elsewhere a reference would be a syntax error.
+    var quotedSecretVariables: [Range<Int>] {
+        self.secretVariables.filter { range in
+            "\"'".utf8.contains { quote in !self.bytes[..<range.lowerBound].count { $0 == quote }.isMultiple(of: 2) }
+        }
+    }
+
+    /// All secret ranges of a value that has this key, in order and disjoint.
+    func ranges(key: String, isSecret: Bool) -> [Range<Int>] {
+        var literal = self.userInfos + self.assignments + self.webhookPaths
+        let isNamed = Self.isSecret(name: key) || !self.substitutions.isEmpty && Self.isLikelySecret(name: key)
+        if isSecret || isNamed, !["true", "false"].contains(self.text(self.bytes.indices)) {
+            literal.append(self.withoutOrigin(self.withoutAuthScheme(self.bytes.indices)))
+        }
+        var ranges = self.secretVariables + literal.flatMap(self.outsideExpressions)
+        // `${file:…}` is meant for secrets, unless it gives a host or the key says otherwise.
+        let hasPlainKey = key != "url" && key != "path" && Self.plainWords.contains(Self.words(of: key).last ?? "")
+        for file in self.substitutions where file.isFile && !hasPlainKey {
+            let range = self.withoutOrigin(file.range)
+            if !self.origins.contains(where: { $0.host.overlaps(range) }) { ranges.append(range) }
+        }
+        var merged: [Range<Int>] = []
+        for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) where !range.isEmpty {
+            if let last = merged.last, range.lowerBound <= last.upperBound {
+                merged[merged.count - 1] = last.lowerBound..<max(last.upperBound, range.upperBound)
+            } else {
+                merged.append(range)
+            }
+        }
+        return merged
+    }
+
+    /// The user info and the host with its port, of each URL in the text.
+    private var origins: [(userInfo: Range<Int>, host: Range<Int>)] {
+        self.bytes.ranges(of: "://".utf8).map { slashes in
+            let start = slashes.upperBound
+            var authority = start..<self.end(from: start, before: "/?# \t\n\"")
+            // A password with a slash in it looks like an invalid port.
+            if !self.bytes[authority].contains(where: { "@[,".utf8.contains($0) }),
+                let colon = self.bytes[authority].firstIndex(of: UInt8(ascii: ":")),
+                UInt16(self.text(colon + 1..<authority.upperBound)) == nil,
+                let at = self.bytes[start...].lastIndex(of: UInt8(ascii: "@"))
+            {
+                authority = start..<self.end(from: at, before: "/?# \t\n\"")
+            }
+            guard let at = self.bytes[authority].lastIndex(of: UInt8(ascii: "@")) else {
+                return (start..<start, authority)
+            }
+            return (start..<at, at + 1..<authority.upperBound)
+        }
+    }
+
+    /// The password of each URL, or its user if there is no password: such a user is a token.
+    private var userInfos: [Range<Int>] {
+        self.origins.map { userInfo, _ in
+            guard let colon = self.bytes[userInfo].firstIndex(of: UInt8(ascii: ":")) else {
+                return userInfo
+            }
+            return colon + 1 < userInfo.upperBound ? colon + 1..<userInfo.upperBound : userInfo.lowerBound..<colon
+        }
+    }
+
+    /// The path of each webhook URL, such as `https://hooks.slack.com/…`, where the path is the credential.
+    private var webhookPaths: [Range<Int>] {
+        self.origins.compactMap { _, host in
+            let end = self.end(from: host.upperBound, before: " \t\n\"'")
+            let url = self.text(host.lowerBound..<end).lowercased()
+            let isWebhook = ["hooks.", "hooks/", "webhook.", "webhook/"].contains { url.contains($0) }
+            return isWebhook ? (host.upperBound..<end).dropFirst() : nil
+        }
+    }
+
+    /// The values in `?token=…`, `--password=…`, `--password …`, `password="…"`, `X-Api-Key: …` and `Bearer …`.
+    private var assignments: [Range<Int>] {
+        self.bytes.indices.compactMap { index in
+            let separator = self.bytes[index]
+            guard "=: ".utf8.contains(separator) else {
+                return nil
+            }
+            let nameStart =
+                self.bytes[..<index].lastIndex { !Characters.isLetterOrDigit($0) && !"_-.".utf8.contains($0) }
+                .map { $0 + 1 } ?? 0
+            let name = self.text(nameStart..<index)
+            let isInQuery = nameStart > 0 && "?&".utf8.contains(self.bytes[nameStart - 1])
+            var start = index + 1
+            switch separator {
+            case UInt8(ascii: "="):
+                guard isInQuery ? Self.isLikelySecret(name: name) : Self.isSecret(name: name) else { return nil }
+            case UInt8(ascii: ":"):
+                guard self.bytes[start...].first == UInt8(ascii: " "), Self.isSecret(name: name) else { return nil }
+                start = self.withoutAuthScheme(start + 1..<self.bytes.count).lowerBound
+            default:
+                guard name == "Bearer" || name.hasPrefix("-") && Self.isSecret(name: name) else { return nil }
+            }
+            guard let first = self.bytes[start...].first else {
+                return nil
+            }
+            if "\"'".utf8.contains(first) {
+                return start + 1..<(self.bytes[(start + 1)...].firstIndex(of: first) ?? self.bytes.count)
+            }
+            // A replaced reference is one value, whatever it contains.
+            let known = self.substitutions.first { $0.range.lowerBound == start }?.range.upperBound
+            // A shell variable or the next option is not a value.
+            guard known != nil || first != UInt8(ascii: "$") && first != UInt8(ascii: "-") || isInQuery else {
+                return nil
+            }
+            return start..<self.end(from: known ?? start, before: isInQuery ? "&# \t\n\"'" : " \t\n\"'")
+        }
+    }
+
+    /// For a range that is a whole URL, only its path and query: the host is not secret.
+    private func withoutOrigin(_ range: Range<Int>) -> Range<Int> {
+        guard WebURL(self.text(range)) != nil,
+            let host = self.origins.first(where: { range.contains($0.host.lowerBound) })?.host
+        else {
+            return range
+        }
+        return min(host.upperBound + 1, range.upperBound)..<range.upperBound
+    }
+
+    private func withoutAuthScheme(_ range: Range<Int>) -> Range<Int> {
+        let scheme = ["Bearer ", "Basic ", "Token "].first { self.bytes[range].starts(with: $0.utf8) }
+        return range.dropFirst(scheme?.utf8.count ?? 0)
+    }
+
+    private func outsideExpressions(_ range: Range<Int>) -> [Range<Int>] {
+        var parts: [Range<Int>] = []
+        var start = range.lowerBound
+        for expression in self.expressions where expression.overlaps(range) {
+            if start < expression.lowerBound { parts.append(start..<expression.lowerBound) }
+            start = expression.upperBound
+        }
+        return start < range.upperBound ? parts + [start..<range.upperBound] : parts
+    }
+
+    private func end(from start: Int, before stops: String) -> Int {
+        self.bytes[start...].firstIndex { stops.utf8.contains($0) } ?? self.bytes.count
+    }
+
+    private func text(_ range: Range<Int>) -> String {
+        String(decoding: self.bytes[range], as: UTF8.self)
+    }
+}

@@ -1,0 +1,84 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunCore
+import RunExecutor
+import RunPlan
+import RunVocabulary
+
+/// Resolves references to configured secrets before a probe, and masks the secrets in its result.
+extension LiveProbeRunner {
+    /// The facts that quote a server; the others keep their values even if a password happens to be a common word.
+    private static let quotingFacts = ["problem", "body", "text", "stdout", "stderr"]
+
+    func ask(
+        _ question: ProbeOrder.Question,
+        revealing secrets: ConfiguredSecrets,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        var used: [Secret<String>] = []
+        var missing: ConfiguredSecrets.Missing?
+        let revealed = question.mapTexts { text in
+            do throws(ConfiguredSecrets.Missing) {
+                return try secrets.reveal(text, used: &used)
+            } catch {
+                missing = error
+                return text
+            }
+        }
+        if let missing {
+            return ["problem": .string(missing.message)]
+        }
+        return Self.masking(used, in: await self.ask(revealed, of: node, in: inventory, timeout))
+    }
+
+    /// Applies the monitor's health rule, which may compare the reply with a secret.
+    func judge(
+        _ facts: [String: Fact],
+        by monitor: NodeMonitor,
+        about node: Node,
+        asking question: ProbeOrder.Question
+    ) -> [String: Fact] {
+        var monitor = monitor
+        var used: [Secret<String>] = []
+        if let healthy = monitor.healthy, healthy.text.utf8.contains(ConfiguredSecrets.referencePrefix.utf8) {
+            guard let text = try? self.secrets.unlimited.reveal(healthy.text, used: &used),
+                let expression = CELExpression.parse(text).0
+            else {
+                return ["problem": .string("a secret in 'healthy' is missing, or makes the expression invalid")]
+            }
+            monitor.healthy = Expression(expression, place: healthy.place)
+        }
+        return Self.masking(used, in: monitor.judged(facts, about: node, asking: question))
+    }
+
+    static func masking(_ secrets: [Secret<String>], in facts: [String: Fact]) -> [String: Fact] {
+        guard !secrets.isEmpty else {
+            return facts
+        }
+        let book = SecretBook(masking: secrets)
+        var facts = facts
+        for name in self.quotingFacts {
+            facts[name] = facts[name].map { book.mask($0) }
+        }
+        return facts
+    }
+}
+
+extension ProbeOrder.Question {
+    fileprivate func mapTexts(_ transform: (String) -> String) -> Self {
+        switch self {
+        case .tcp, .zookeeper, .kafka: self
+        case .http(let url, let port, let path): .http(url: url.map(transform), port: port, path: transform(path))
+        case .ssh(let words): .ssh(words.map(transform))
+        case .tls(let asked): .tls(asked.mapTexts(transform) ?? asked)
+        case .prometheus(let asked): .prometheus(asked.mapTexts(transform) ?? asked)
+        case .dns(let asked): .dns(asked.mapTexts(transform) ?? asked)
+        case .jmx(let asked): .jmx(asked.mapTexts(transform) ?? asked)
+        case .kubernetes(let asked): .kubernetes(asked.mapTexts(transform) ?? asked)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import Foundation
+import RunCore
+import RunPlan
+import RunVocabulary
+import Synchronization
+import TestSupport
+import Testing
+
+@Suite struct EndpointTests {
+    @Test func `every HTTP probe sends the credentials and headers of its endpoint, and masks them`() async throws {
+        let seen = Mutex<[String]>([])
+        let server = try ScriptedServer { connection, _ in
+            while let request = connection.request() {
+                let line = "\(request.header("authorization") ?? "-") \(request.header("origin") ?? "-")"
+                seen.withLock { $0.append(line) }
+                connection.answer("200 OK", body: line + String(repeating: " ", count: 2 << 20))
+            }
+        }
+        defer { server.stop() }
+        try await ProbeBench.inFolder { folder in
+            try "s3cret/word\n".write(toFile: "\(folder)/password", atomically: true, encoding: .utf8)
+            let (url, port) = ("http://127.0.0.1:\(server.port)", "\(server.port)")
+            var endpoint = HTTPEndpoint(url: "http://*:\(port)")
+            (endpoint.username, endpoint.password) = ("monitor", .file("\(folder)/password"))
+            endpoint.headers = ["Origin": "http://selfheal"]
+            let node = ProbeBench.node()
+            let facts = try await ProbeBench.look(
+                .http(url: nil, port: port, path: "/"),
+                at: node,
+                endpoints: [endpoint]
+            )
+            #expect(facts["status"] == .int(200))
+            #expect(facts["body"]?.text.hasPrefix("Basic <secret> http://selfheal") == true)
+            let jmx = JMXQuestion(url: nil, port: port, mbean: "a:b=c", attribute: "d", path: nil)
+            _ = try await ProbeBench.look(.jmx(jmx), at: node, endpoints: [endpoint])
+            var bearer = HTTPEndpoint(url: url)
+            bearer.token = endpoint.password
+            _ = try await ProbeBench.look(.prometheus(PrometheusQuestion(url: url, query: "up")), endpoints: [bearer])
+            bearer.token = .file("\(folder)/missing")
+            let missing = try await ProbeBench.look(.http(url: url, port: nil, path: "/"), endpoints: [bearer])
+            #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/missing"), "\(missing)")
+        }
+        let basic = "Basic bW9uaXRvcjpzM2NyZXQvd29yZA== http://selfheal"
+        #expect(seen.withLock { $0 } == [basic, basic, "Bearer s3cret/word -"])
+    }
+
+    @Test(
+        arguments: [
+            ("https://API.example.com:443/v1?x", "https://api.example.com"),
+            ("https://api.example.com/admin/users", "https://api.example.com/admin"),
+            ("https://api.example.com/administrator", "https://api.example.com"),
+            ("http://[::1]:8778/jolokia/", "http://*:8778"), ("http://other:8778/", nil),
+            ("http://api.example.com/", nil), ("https://api.example.com:8443/", nil),
+            ("https://api.example.com.other.test/", nil), ("https://api.example.com@other.test/", nil),
+            ("https://other.test/@api.example.com", nil), ("https://other.test#@api.example.com", nil),
+        ] as [(String, String?)]
+    )
+    func `an endpoint applies only to its own scheme, host, port and path`(url: String, expected: String?) {
+        let node = Node(name: "six", host: "::1", roles: [])
+        var inventory = Inventory(clusterName: "", clusterID: "", nodes: [node], services: [])
+        inventory.endpoints = ["https://api.example.com/admin", "https://api.example.com", "http://*:8778"]
+            .map { HTTPEndpoint(url: $0) }
+        #expect(inventory.endpoint(for: url)?.url == expected)
+    }
+
+    @Test func `IPv6 addresses are read from URLs and get brackets in them`() throws {
+        let url = try #require(WebURL("http://[fe80::1%25eth0]:8082?a=1#b"))
+        #expect(url.host == "fe80::1%eth0" && url.port == 8082 && url.target == "/?a=1")
+        #expect(WebURL("http://[::1]")?.port == 80 && WebURL("http://::1:80/") == nil)
+        #expect(WebURL.inserting("2001:db8::1", after: "https://ada:pw@") == "[2001:db8::1]")
+        #expect(WebURL.inserting("::ffff:10.0.0.1", after: "http://") == "[::ffff:10.0.0.1]")
+        for (value, prefix) in [("::1", "http://["), ("::1", "http://a/@"), ("::1", ""), ("cafe:80", "http://")] {
+            #expect(WebURL.inserting(value, after: prefix) == value)
+        }
+        let node = Node(name: "six", host: "::1", roles: [])
+        func template(_ text: String) throws -> Template {
+            Template(try #require(CELTemplate.parse(text).0), place: Place(line: 1, column: 1))
+        }
+        let tls = TLSQuestion(address: try template("${{ target.host }}:9093"), port: nil, name: nil)
+        let address = TLSQuestion(address: "[::1]:9093", port: nil, name: nil)
+        #expect(NodeMonitor(probe: .tls(tls)).question(about: node) == .tls(address))
+        let http = HTTPQuestion(url: try template("http://${{ target.host }}:80/"), port: nil, path: nil)
+        let question = try #require(NodeMonitor(probe: .http(http)).question(about: node))
+        #expect(question == .http(url: "http://[::1]:80/", port: nil, path: "/") && question.asks(node))
+    }
+}
