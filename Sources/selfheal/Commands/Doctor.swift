@@ -63,7 +63,7 @@ struct DoctorCommand: AsyncParsableCommand {
         )
         let freeze = await StoreStanding(configuration: configuration).freeze()
         async let clusterID = self.clusterID(in: configuration.inventory)
-        async let complete = ChannelFacts.checking(configuration, within: .seconds(self.timeout))
+        async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
         let hosts = try await self.hosts(configuration)
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
         var examination = Examination(
