@@ -102,12 +102,16 @@ extension ServiceDesk {
     }
 
     /// Reserves room in the queue and returns the alerts that got it; duplicates always do.
+    ///
+    /// If the batch does not fit, the new alerts of each runbook are admitted or refused together.
     private func admit(_ batch: [Wanted]) async throws -> [Wanted] {
         guard !self.pulse.admit(batch.map(\.runbook)) else {
             return batch
         }
         let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch)))
-        let admitted = pairs.filter { $1 || self.pulse.admit([$0.runbook]) }.map(\.0)
+        let new = Dictionary(grouping: pairs.filter { !$1 }.map(\.0.runbook)) { $0 }
+        let fitting = Set(new.keys.sorted().filter { self.pulse.admit(new[$0, default: []]) })
+        let admitted = pairs.filter { $1 || fitting.contains($0.runbook) }.map(\.0)
         self.pulse.update { $0.arriving += pairs.count { $1 } }
         return admitted
     }

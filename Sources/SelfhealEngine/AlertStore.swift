@@ -58,12 +58,22 @@ extension Engine {
     /// Alerts without an answer; what an earlier version wrote and this one cannot read is answered.
     package func waitingAlerts() async throws -> [AcceptedAlert] {
         var accepted: [AcceptedAlert] = []
+        var upgraded: [AlertRow] = []
+        let now = self.clock.now
         for waiting in try await self.store.waitingAlerts() {
-            guard let alert = AcceptedAlert(waiting) else {
+            guard var alert = AcceptedAlert(waiting) else {
                 try await self.answer([waiting.number], "it cannot be read")
                 continue
             }
+            // The first release did not record repeats, so the expiry of its alerts counts from the upgrade.
+            if alert.alert.kind == .alert, (try? JSON(parsing: waiting.row.body))?["last_seen"] == nil {
+                alert.lastSeen = now
+                upgraded.append(alert.alert.row(for: alert.runbook, at: now))
+            }
             accepted.append(alert)
+        }
+        for start in stride(from: 0, to: upgraded.count, by: JournalLimits.recordsPerAppend) {
+            _ = try await self.store.takeAlerts(Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)))
         }
         return accepted
     }
