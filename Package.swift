@@ -111,11 +111,16 @@ let package = Package(
         .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         .systemLibrary(name: "CLibcurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
         .systemLibrary(name: "CLibssh", pkgConfig: "libssh", providers: [.apt(["libssh-dev"])]),
+        .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CLinux"),
         .target(name: "Probes", dependencies: ["CLinux", "RunVocabulary"], swiftSettings: wrapper),
         .target(name: "ProbeZooKeeper", dependencies: ["Probes", "RunVocabulary"], swiftSettings: strict),
         .target(name: "ProbeKafka", dependencies: ["Probes", "RunVocabulary"], swiftSettings: strict),
-        .target(name: "SSHClient", dependencies: ["CLibssh", "CLinux", "RunVocabulary"], swiftSettings: wrapper),
+        .target(
+            name: "SSHClient",
+            dependencies: ["CLibssh", "CLibcrypto", "CLinux", "RunVocabulary"],
+            swiftSettings: wrapper
+        ),
         .target(name: "CurlTransfer", dependencies: ["CLibcurl", "RunVocabulary"], swiftSettings: wrapper),
 
         // Runtime: does what the core decided, in the order the journal allows.

@@ -6,16 +6,17 @@ internal import Glibc
 
 /// Stands in for the agent towards libssh, which waits for an agent's answers on our one thread.
 ///
-/// The answers lie in the socket before libssh asks, so it never waits. They say that there is one key, and that it does not
+/// The answers lie in the socket before libssh asks, so it never waits. They list one key and its certificates, and refuse to
 /// sign; what libssh wanted signed is read back, signed by the real agent on another thread, and at the second attempt the
 /// signature lies there. Any other question than these two is an error.
 final class AgentDesk {
-    private let key: SSHPublicKey
+    /// What libssh offers, in order; only the accepted one once the server has chosen.
+    private var identities: [[UInt8]]
     private let ours: OwnedDescriptor
 
     /// `give` hands an end to libssh, which closes it with its session; `nil` if there are no descriptors left, or it is not taken.
-    init?(_ key: SSHPublicKey, give: (CInt) -> Bool) {
-        self.key = key
+    init?(_ identities: [[UInt8]], give: (CInt) -> Bool) {
+        self.identities = identities
         var ends: [CInt] = [-1, -1]
         let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else { return nil }
@@ -29,8 +30,8 @@ final class AgentDesk {
 
     /// Lays the answers for one attempt in the socket.
     func layOut(answer: [UInt8]) {
-        let key = WireReader.string(self.key.blob) + WireReader.string(Array("selfheal".utf8))
-        let identities = [SSHAgent.Message.identities] + WireReader.number(1) + key
+        let keys = self.identities.flatMap { WireReader.string($0) + WireReader.string(Array("selfheal".utf8)) }
+        let identities = [SSHAgent.Message.identities] + WireReader.number(self.identities.count) + keys
         let bytes = WireReader.string(identities) + WireReader.string(answer)
         unsafe bytes.withUnsafeBytes { bytes in
             _ = unsafe send(self.ours.number, bytes.baseAddress, bytes.count, CInt(MSG_NOSIGNAL))
@@ -49,8 +50,10 @@ final class AgentDesk {
             let second = reader.string(), reader.byte() == nil
         else { return nil }
         var request = WireReader(Array(second))
-        guard request.byte() == SSHAgent.Message.signRequest, let key = request.string(), Array(key) == self.key.blob
+        guard request.byte() == SSHAgent.Message.signRequest, let key = request.string(),
+            self.identities.contains(Array(key))
         else { return nil }
+        self.identities = [Array(key)]
         return Array(second)
     }
 }

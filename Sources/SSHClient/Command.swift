@@ -24,6 +24,7 @@ struct CommandRequest: Sendable {
     let deadline: BootTime
     /// For each stream.
     let outputLimit: Int
+    let streamsAllOutput: Bool
     let onOutput: (@Sendable (SSHOutputChunk) -> Void)?
     let objection: (@Sendable () -> String?)?
     let continuation: CheckedContinuation<Result<SSHCommandResult, SSHError>, Never>
@@ -94,7 +95,7 @@ final class Command: Sleeper {
             self.outputTruncated = true
         }
         unsafe buffer.append(contentsOf: kept)
-        return self.request.onOutput == nil ? [] : unsafe Array(kept)
+        return self.request.onOutput == nil ? [] : unsafe Array(self.request.streamsAllOutput ? bytes[...] : kept)
     }
 
     /// Shows what has arrived, outside of libssh's callbacks.

@@ -25,6 +25,7 @@ internal import CLibssh
     private let callbacks: UnsafeMutablePointer<ssh_channel_callbacks_struct>
     private let counter: UnsafeMutablePointer<ssh_counter_struct>
     private let socket: ClientSocket
+    private let user: String
     private var isInEvent = false
     private var agentDesk: AgentDesk?
     private var hasSignature = false
@@ -35,18 +36,18 @@ internal import CLibssh
     static func make(
         over socket: ClientSocket,
         to host: SSHHost,
-        at address: String,
         _ pins: HostKeyPins
     ) -> Connection? {
         guard let session = unsafe ssh_new() else { return nil }
-        guard unsafe Options.apply(to: session, socket, host, address, pins), let event = unsafe ssh_event_new() else {
+        guard unsafe ConnectionOptions.apply(to: session, socket, host, pins), let event = unsafe ssh_event_new() else {
             unsafe ssh_free(session)
             return nil
         }
-        return unsafe Connection(session, event, socket)
+        return unsafe Connection(session, event, socket, user: host.user)
     }
 
-    private init(_ session: ssh_session, _ event: ssh_event, _ socket: ClientSocket) {
+    private init(_ session: ssh_session, _ event: ssh_event, _ socket: ClientSocket, user: String) {
+        self.user = user
         unsafe self.session = session
         unsafe self.event = event
         self.socket = socket
@@ -135,7 +136,7 @@ internal import CLibssh
     /// Proves who we are; `done` once the server is convinced.
     func authenticate(with key: PrivateKey) -> Step {
         self.socket.acknowledgeQuickly()
-        return self.authenticated(unsafe ssh_userauth_publickey(self.session, nil, key.pointer))
+        return self.authenticated(unsafe ssh_userauth_publickey(self.session, self.user, key.pointer))
     }
 
     /// How an attempt with the agent's key goes on.
@@ -148,17 +149,17 @@ internal import CLibssh
     }
 
     /// Like ``authenticate(with:)``, with a key that an agent keeps; `answer` is what the agent said to the request for a signature.
-    func authenticate(withAgentsKey key: SSHPublicKey, answer: [UInt8]?) -> AgentStep {
+    func authenticate(withAgents identities: [[UInt8]], answer: [UInt8]?) -> AgentStep {
         self.socket.acknowledgeQuickly()
         if self.agentDesk == nil {
-            self.agentDesk = AgentDesk(key) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
+            self.agentDesk = AgentDesk(identities) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
         }
         guard let desk = self.agentDesk else { return .failed }
         if let answer {
             desk.layOut(answer: answer)
             self.hasSignature = true
         }
-        switch self.authenticated(unsafe ssh_userauth_agent(self.session, nil)) {
+        switch self.authenticated(unsafe ssh_userauth_agent(self.session, self.user)) {
         case .again: return .again
         case .done: return .done
         case .failed:
@@ -270,7 +271,7 @@ private enum Callbacks {
 }
 
 /// What every connection insists on.
-private enum Options {
+enum ConnectionOptions {
     static let keyExchanges = [
         "curve25519-sha256", "curve25519-sha256@libssh.org", "ecdh-sha2-nistp256", "ecdh-sha2-nistp384",
         "ecdh-sha2-nistp521", "diffie-hellman-group16-sha512", "diffie-hellman-group18-sha512",
@@ -281,6 +282,7 @@ private enum Options {
         "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "rsa-sha2-512",
         "rsa-sha2-256",
     ]
+    static let certificates = Self.signatures.map { $0 + SSHCertificate.typeSuffix }
     /// No CBC.
     ///
     /// The GCM modes come first because a server without strict key exchange leaves them safe.
@@ -298,26 +300,27 @@ private enum Options {
         to session: ssh_session,
         _ socket: ClientSocket,
         _ host: SSHHost,
-        _ address: String,
         _ pins: HostKeyPins
     ) -> Bool {
         // A server picks the first of our types that it has: ask for the pinned ones, and take another only to
         // be able to say which it was.
         let pinned = Self.signatures.filter { signature in
             let type = signature.hasPrefix("rsa-") ? "ssh-rsa" : signature
-            return pins.accepted.contains { $0.type == type }
+            return pins.preferredType.map { $0 == type } ?? pins.accepted.contains { $0.type == type }
         }
         let hostKeyOrder = pinned + Self.signatures.filter { !pinned.contains($0) }
         let texts: [(ssh_options_e, String)] = [
-            (SSH_OPTIONS_HOST, address),
-            (SSH_OPTIONS_USER, host.user),
+            // libssh rejects valid names here (`kafka_1`, `::1`, `DOMAIN\user`) and needs neither: the socket is connected already, and the
+            // user is named when authenticating.
+            (SSH_OPTIONS_HOST, "host"),
+            (SSH_OPTIONS_USER, "user"),
             // Nothing is there to be read, and nobody's home folder has to be looked up.
             (SSH_OPTIONS_SSH_DIR, "/dev/null"),
             (SSH_OPTIONS_KNOWNHOSTS, "/dev/null"),
             (SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null"),
             (SSH_OPTIONS_KEY_EXCHANGE, Self.keyExchanges.joined(separator: ",")),
             (SSH_OPTIONS_HOSTKEYS, hostKeyOrder.joined(separator: ",")),
-            (SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES, Self.signatures.joined(separator: ",")),
+            (SSH_OPTIONS_PUBLICKEY_ACCEPTED_TYPES, (Self.signatures + Self.certificates).joined(separator: ",")),
             (SSH_OPTIONS_CIPHERS_C_S, Self.ciphers.joined(separator: ",")),
             (SSH_OPTIONS_CIPHERS_S_C, Self.ciphers.joined(separator: ",")),
             (SSH_OPTIONS_HMAC_C_S, Self.authenticators.joined(separator: ",")),

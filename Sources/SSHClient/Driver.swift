@@ -9,6 +9,8 @@
 final class Driver {
     let configuration: SSHClient.Configuration
     let mailbox: Mailbox
+    /// The certificates that hosts presented last.
+    var hostCertificates: [SSHHost: SSHCertificate] = [:]
     var poller: Poller
     private let preparations: PreparationRoom
 

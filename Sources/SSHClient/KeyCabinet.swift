@@ -21,23 +21,31 @@ final class KeyCabinet: Sendable {
         let size: Int
         let seconds: Int
         let nanoseconds: Int
+        var certificate: SSHCertificate?
     }
 
-    private let keys = Mutex<[SSHIdentity: (Imprint, PrivateKey)]>([:])
+    private let cache = Mutex<[SSHIdentity: (Imprint, [PrivateKey])]>([:])
 
-    func key(for host: SSHHost, _ path: String, _ passphrase: SSHPassphrase?) throws(SSHError) -> PrivateKey {
+    /// Returns the key with its certificate, if there is one, and then the key alone.
+    func keys(
+        for host: SSHHost,
+        _ path: String,
+        _ passphrase: SSHPassphrase?,
+        _ certificate: SSHCertificate?
+    ) throws(SSHError) -> [PrivateKey] {
         let file = OwnedDescriptor(number: unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY))
         guard file.number >= 0 else {
             let reason = unsafe String(cString: strerror(errno))
             let cure = "name the right one as 'identity_file', or make it with 'ssh-keygen'"
             throw Self.unreadable(path, host, "cannot be opened: \(reason); \(cure)")
         }
-        let imprint = try self.inspect(file, path, host)
-        if let (known, key) = self.keys.withLock({ $0[host.identity] }), known == imprint {
+        var imprint = try self.inspect(file, path, host)
+        imprint.certificate = certificate
+        if let (known, key) = self.cache.withLock({ $0[host.identity] }), known == imprint {
             return key
         }
-        let key = try self.read(file, path, passphrase, host)
-        self.keys.withLock { keys in
+        let key = try self.read(file, path, passphrase, certificate, host)
+        self.cache.withLock { keys in
             if keys.count >= Self.keyLimit {
                 keys.removeAll()
             }
@@ -73,8 +81,9 @@ final class KeyCabinet: Sendable {
         _ file: borrowing OwnedDescriptor,
         _ path: String,
         _ passphrase: SSHPassphrase?,
+        _ certificate: SSHCertificate?,
         _ host: SSHHost
-    ) throws(SSHError) -> PrivateKey {
+    ) throws(SSHError) -> [PrivateKey] {
         // One byte more than the limit tells a file that is too long; another ends the text.
         var text = [UInt8](repeating: 0, count: Self.byteLimit + 2)
         defer {
@@ -106,7 +115,10 @@ final class KeyCabinet: Sendable {
                 ? "if it has a passphrase, configure it" : "check that the passphrase is the right one"
             throw Self.unreadable(path, host, "is not a private key in OpenSSH or PEM format; \(hint)")
         }
-        return key
+        guard let certificate, let certified = PrivateKey(text, passphrase), certified.attach(certificate) else {
+            return [key]
+        }
+        return [certified, key]
     }
 
     private static func unreadable(_ path: String, _ host: SSHHost, _ what: String) -> SSHError {

@@ -1,10 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Glibc
+
 /// The keys that a host may prove itself with, and those that prove nothing any more.
 struct HostKeyPins: Hashable, Sendable {
     var accepted: [SSHPublicKey] = []
     var revoked: [SSHPublicKey] = []
+    /// The authorities whose host certificates are trusted.
+    var authorities: [SSHPublicKey] = []
+    /// The type of the certified key, which is then asked for before all others.
+    var preferredType: String?
 }
 
 /// A known-hosts file, read as OpenSSH reads it: markers, hashed names, `[host]:port`, patterns and their negation.
@@ -50,27 +56,47 @@ struct KnownHosts: Sendable {
     /// What the file says about an address and a port.
     ///
     /// Another port than 22 is looked up as `[host]:port`, and as `host` alone where no line has that.
-    func pins(for address: String, port: UInt16) throws(FormatError) -> (pins: HostKeyPins, authority: Int?) {
-        let host = address.lowercased()
-        var names = [port == 22 ? host : "[\(host)]:\(port)"]
-        if port != 22 {
-            names.append(host)
-        }
+    func pins(for address: String, port: UInt16) throws(FormatError) -> HostKeyPins {
+        let hosts = Self.spellings(of: address)
+        let withPort = hosts.map { "[\($0)]:\(port)" }
+        let isIPv6 = address.contains(":")
+        let bare = hosts + (isIPv6 ? hosts.map { "[\($0)]" } : [])
+        let lookups = port == 22 ? [bare + (isIPv6 ? withPort : [])] : [withPort, bare]
         var pins = HostKeyPins()
-        var authority: Int?
-        for (index, name) in names.enumerated() {
-            let bytes = Array(name.utf8)
+        for (index, names) in lookups.enumerated() {
+            let bytes = names.map { Array($0.utf8) }
             let isFallback = index > 0 && !pins.accepted.isEmpty
-            for line in self.lines where Self.matches(line.names, bytes) {
+            for line in self.lines where Self.matches(line.names, anyOf: bytes) {
                 switch line.marker {
-                case .authority: authority = authority ?? line.number
-                case .revoked: pins.revoked += try Self.key(line).map { [$0] } ?? []
+                case .authority: pins.authorities += try Self.key(line).map { [$0] } ?? []
+                case .revoked:
+                    pins.revoked += try Self.key(line).map { [$0] } ?? []
+                    pins.revoked += SSHCertificate(line: line.key).map { [$0.key] } ?? []
                 case .none where isFallback: continue
                 case .none: pins.accepted += try Self.key(line).map { [$0] } ?? []
                 }
             }
         }
-        return (pins, authority)
+        return pins
+    }
+
+    /// Whether one of a host certificate's principals, which may have wildcards, names the address.
+    static func isNamed(_ address: String, by principals: [String]) -> Bool {
+        self.spellings(of: address).contains { name in
+            principals.contains { self.matches(Array($0.lowercased().utf8)[...], Array(name.utf8)[...]) }
+        }
+    }
+
+    /// The address in lower case, and for IPv6 also in the canonical form that OpenSSH writes.
+    private static func spellings(of address: String) -> [String] {
+        let written = address.lowercased()
+        var binary = [UInt8](repeating: 0, count: 16)
+        var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+        guard unsafe inet_pton(AF_INET6, written, &binary) == 1,
+            unsafe inet_ntop(AF_INET6, binary, &text, socklen_t(INET6_ADDRSTRLEN)) != nil
+        else { return [written] }
+        let canonical = String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return canonical == written ? [written] : [written, canonical]
     }
 
     // MARK: Lines
@@ -124,15 +150,16 @@ struct KnownHosts: Sendable {
 
     // MARK: Names
 
-    private static func matches(_ names: Names, _ name: [UInt8]) -> Bool {
+    private static func matches(_ names: Names, anyOf spellings: [[UInt8]]) -> Bool {
         switch names {
         case .hashed(let salt, let hash):
-            return SHA1.authenticate(name, key: salt) == hash
+            return spellings.contains { SHA1.authenticate($0, key: salt) == hash }
         case .patterns(let patterns):
             var isFound = false
             for pattern in patterns {
                 let isNegated = pattern.first == UInt8(ascii: "!")
-                guard self.matches(isNegated ? pattern.dropFirst() : pattern[...], name[...]) else { continue }
+                let wanted = isNegated ? pattern.dropFirst() : pattern[...]
+                guard spellings.contains(where: { self.matches(wanted, $0[...]) }) else { continue }
                 if isNegated {
                     return false
                 }

@@ -26,25 +26,17 @@ final class KnownHostsShelf: Sendable {
         var pins = HostKeyPins(accepted: host.hostKeys)
         guard let path = host.knownHosts else { return pins }
         let file = try self.file(path, for: host)
-        let found: (pins: HostKeyPins, authority: Int?)
+        let found: HostKeyPins
         do {
             found = try file.pins(for: host.address, port: host.port)
         } catch {
             throw Self.unusable(path, host, "cannot be understood in line \(error.line): \(error.message)")
         }
-        pins.accepted += found.pins.accepted
-        pins.revoked = found.pins.revoked
-        guard pins.accepted.isEmpty else { return pins }
+        pins.accepted += found.accepted
+        pins.revoked = found.revoked
+        pins.authorities = found.authorities
+        guard pins.accepted.isEmpty, pins.authorities.isEmpty else { return pins }
         let wanted = host.port == 22 ? host.address : "[\(host.address)]:\(host.port)"
-        if let line = found.authority {
-            throw SSHError(
-                .unknownHostKey,
-                """
-                for \(host.label) '\(path)' names a certificate authority (line \(line)), and host certificates are not \
-                supported; add the host's own key
-                """
-            )
-        }
         throw SSHError(
             .unknownHostKey,
             "no key is known for \(host.label): '\(path)' has no line for '\(wanted)'; add one that was checked at its console"

@@ -7,8 +7,10 @@ internal import Synchronization
 
 /// What we prove ourselves with, ready for use.
 enum Proof: Sendable {
-    case key(PrivateKey)
-    case agent(SSHAgent, SSHPublicKey)
+    /// Offered in order: the key with its certificate, if it has one, then the key alone.
+    case keys([PrivateKey])
+    /// The agent's certificates for the key, then the key, in wire format.
+    case agent(SSHAgent, identities: [[UInt8]])
 }
 
 /// What connecting to a host needs and may block: its addresses, its keys and ours.
@@ -17,6 +19,8 @@ struct PreparedHost: Sendable {
     let addresses: [SocketAddress]
     let pins: HostKeyPins
     let proof: Proof
+    /// What to check if the server refuses a key that has a certificate.
+    let certificateAdvice: String?
 }
 
 /// Resolves names and reads key files on threads of its own, so that neither the driver nor Swift's
@@ -27,6 +31,8 @@ struct PreparedHost: Sendable {
 final class PreparationRoom: Sendable {
     /// How many hosts may be in preparation at once; the others wait, within their own time limits.
     static let threadLimit = 16
+    /// How many of an agent's certificates are offered; sshd disconnects after six attempts.
+    private static let certificateLimit = 3
 
     private struct State {
         var waiting: [SSHHost] = []
@@ -69,28 +75,29 @@ final class PreparationRoom: Sendable {
         }
     }
 
-    private func proof(for host: SSHHost) throws(SSHError) -> Proof {
+    private func proof(for host: SSHHost) throws(SSHError) -> (proof: Proof, advice: String?) {
         switch host.identity {
         case .keyFile(let path, let passphrase):
-            return .key(try self.keys.key(for: host, path, passphrase))
+            let file = UserCertificateFile(besideKey: path)
+            return (.keys(try self.keys.keys(for: host, path, passphrase, file.certificate)), file.advice)
         case .agent(let socket, let publicKey):
             let agent = SSHAgent(path: socket)
             let label = "the ssh-agent at '\(SSHHost.printable(socket, limit: 200))' for \(host.label)"
+            let held: (hasKey: Bool, certificates: [SSHCertificate])
             do {
-                guard try agent.holds(publicKey) else {
-                    throw SSHError(
-                        .agentUnavailable,
-                        "\(label) has no key \(publicKey.type) \(publicKey.fingerprint); add it with 'ssh-add'"
-                    )
-                }
-            } catch let failure as SSHAgent.Failure {
-                throw SSHError(.agentUnavailable, "\(label) cannot be used: \(failure.message)")
-            } catch let error as SSHError {
-                throw error
+                held = try agent.holdings(of: publicKey)
             } catch {
-                throw SSHError(.agentUnavailable, "\(label) cannot be used")
+                throw SSHError(.agentUnavailable, "\(label) cannot be used: \(error.message)")
             }
-            return .agent(agent, publicKey)
+            let offered = held.certificates.sorted { $0.validBefore > $1.validBefore }.prefix(Self.certificateLimit)
+            let identities = offered.map(\.blob) + (held.hasKey ? [publicKey.blob] : [])
+            guard !identities.isEmpty else {
+                throw SSHError(
+                    .agentUnavailable,
+                    "\(label) has no key \(publicKey.type) \(publicKey.fingerprint); add it with 'ssh-add'"
+                )
+            }
+            return (.agent(agent, identities: identities), offered.first?.advice(naming: "its certificate"))
         }
     }
 
@@ -115,8 +122,8 @@ final class PreparationRoom: Sendable {
             // The name first: it is the first thing that one wants to know of a host that cannot be reached.
             let addresses = host.jumps.isEmpty ? try SocketAddress.resolve(host) : []
             let pins = try self.knownHosts.pins(for: host)
-            let proof = try self.proof(for: host)
-            return PreparedHost(addresses: addresses, pins: pins, proof: proof)
+            let (proof, advice) = try self.proof(for: host)
+            return PreparedHost(addresses: addresses, pins: pins, proof: proof, certificateAdvice: advice)
         }
     }
 }

@@ -31,6 +31,19 @@ internal import CLibssh
         unsafe self.pointer = key
     }
 
+    /// Makes libssh offer the certificate in place of the public key; call it before the key is shared.
+    func attach(_ certificate: SSHCertificate) -> Bool {
+        LibraryGate.enter()
+        defer { LibraryGate.leave() }
+        var imported: ssh_key?
+        defer { unsafe ssh_key_free(imported) }
+        let type = unsafe ssh_key_type_from_name(certificate.type)
+        guard unsafe ssh_pki_import_cert_base64(Base64.encode(certificate.blob), type, &imported) == SSH_OK else {
+            return false
+        }
+        return unsafe ssh_pki_copy_cert_to_privkey(imported, self.pointer) == SSH_OK
+    }
+
     deinit {
         LibraryGate.ifOpen { unsafe ssh_key_free(self.pointer) }
     }

@@ -27,20 +27,23 @@ struct SSHAgent: Sendable {
 
     let path: String
 
-    /// Whether the agent holds the key.
-    func holds(_ key: SSHPublicKey) throws(Failure) -> Bool {
+    /// Whether the agent holds the key itself, and the certificates that it holds for the key.
+    func holdings(of key: SSHPublicKey) throws(Failure) -> (hasKey: Bool, certificates: [SSHCertificate]) {
         let answer = try self.ask([Message.requestIdentities])
         var reader = WireReader(answer)
         guard reader.byte() == Message.identities, let count = reader.number() else {
             throw Failure(message: "the agent would not say which keys it has; it may be locked")
         }
+        var hasKey = false
+        var certificates: [SSHCertificate] = []
         for _ in 0..<min(count, 4_096) {
-            guard let blob = reader.string(), reader.string() != nil else { break }
-            if Array(blob) == key.blob {
-                return true
+            guard let blob = reader.string().map(Array.init), reader.string() != nil else { break }
+            hasKey = hasKey || blob == key.blob
+            if let certificate = SSHCertificate(blob: blob), certificate.key == key {
+                certificates.append(certificate)
             }
         }
-        return false
+        return (hasKey, certificates)
     }
 
     /// Passes a request on and returns the answer, both without their lengths.
@@ -124,6 +127,15 @@ struct WireReader {
         self.rest = self.rest.dropFirst(4)
         return number
     }
+
+    var isAtEnd: Bool { self.rest.isEmpty }
+
+    mutating func longNumber() -> UInt64? {
+        guard let high = self.number(), let low = self.number() else { return nil }
+        return UInt64(high) << 32 | UInt64(low)
+    }
+
+    mutating func text() -> String? { self.string().map { String(decoding: $0, as: UTF8.self) } }
 
     mutating func string() -> ArraySlice<UInt8>? {
         guard let length = self.number(), length <= self.rest.count else { return nil }

@@ -79,8 +79,9 @@ package final class SSHClient: Sendable {
     ///   - timeout: How long all of it may take, waiting and connecting included. A command that is sent and then
     ///     overtaken by the time is left to itself: closing its channel does not end it.
     ///   - outputLimit: How much of each stream is kept, in bytes; the rest is read and dropped.
+    ///   - streamsAllOutput: Whether `onOutput` also sees the output beyond `outputLimit`.
     ///   - onOutput: Called with output as it arrives, in order, on the driver's thread: it must be quick and
-    ///     must not block. It sees no more than is kept.
+    ///     must not block.
     ///   - objection: Asked on the same thread when the connection is there, right before the command is sent; what it says keeps that from happening.
     /// - Returns: How the command ended, whether well or badly.
     /// - Throws: An ``SSHError`` if that is not known, which says whether the command may have started.
@@ -90,6 +91,7 @@ package final class SSHClient: Sendable {
         standardInput: [UInt8] = [],
         timeout: Duration,
         outputLimit: Int = 1 << 20,
+        streamsAllOutput: Bool = false,
         onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil,
         objection: (@Sendable () -> String?)? = nil
     ) async throws(SSHError) -> SSHCommandResult {
@@ -99,12 +101,13 @@ package final class SSHClient: Sendable {
             standardInput: standardInput,
             timeout: timeout,
             outputLimit: outputLimit,
+            streamsAllOutput: streamsAllOutput,
             onOutput: onOutput,
             objection: objection
         )
     }
 
-    /// Like ``run(_:on:standardInput:timeout:outputLimit:onOutput:objection:)-(String,_,_,_,_,_,_)``, for a command that is
+    /// Like ``run(_:on:standardInput:timeout:outputLimit:streamsAllOutput:onOutput:objection:)-(String,_,_,_,_,_,_,_)``, for a command that is
     /// not text.
     package func run(
         _ command: [UInt8],
@@ -112,6 +115,7 @@ package final class SSHClient: Sendable {
         standardInput: [UInt8] = [],
         timeout: Duration,
         outputLimit: Int = 1 << 20,
+        streamsAllOutput: Bool = false,
         onOutput: (@Sendable (SSHOutputChunk) -> Void)? = nil,
         objection: (@Sendable () -> String?)? = nil
     ) async throws(SSHError) -> SSHCommandResult {
@@ -129,6 +133,7 @@ package final class SSHClient: Sendable {
                     submittedAt: now,
                     deadline: now + timeout,
                     outputLimit: max(outputLimit, 0),
+                    streamsAllOutput: streamsAllOutput,
                     onOutput: onOutput,
                     objection: objection,
                     continuation: continuation

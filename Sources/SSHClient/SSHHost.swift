@@ -57,7 +57,7 @@ package struct SSHHost: Hashable, Sendable {
 package enum SSHIdentity: Hashable, Sendable {
     /// A private key in OpenSSH or PEM format.
     ///
-    /// Read again when it has changed, so a rotated key needs no restart.
+    /// A certificate beside it, `PATH-cert.pub`, is offered first. Both are read again when they have changed, so a rotated key needs no restart.
     case keyFile(path: String, passphrase: SSHPassphrase? = nil)
     /// The one named key of the ssh-agent that listens at `socket`.
     case agent(socket: String, publicKey: SSHPublicKey)
@@ -105,12 +105,12 @@ extension SSHHost {
         guard self.port != 0 else {
             throw SSHError(.invalidHost, "host '\(Self.printable(self.name))' has port 0; SSH usually listens on 22")
         }
-        guard Self.isPlainName(self.user) else {
+        guard Self.isPlainName(self.user, alsoAllowing: "@\\") else {
             throw SSHError(
                 .invalidHost,
                 """
                 the user for \(self.label) is not a plain name: '\(Self.printable(self.user))'; \
-                use letters, digits, '.', '-' and '_', and do not begin with '-'
+                use letters, digits, '.', '-', '_', '@' and '\\', and do not begin with '-'
                 """
             )
         }
@@ -144,7 +144,7 @@ extension SSHHost {
         }
     }
 
-    private static func isPlainName(_ text: String) -> Bool {
+    private static func isPlainName(_ text: String, alsoAllowing others: String = "") -> Bool {
         let bytes = text.utf8
         guard let first = bytes.first, first != UInt8(ascii: "-"), bytes.count <= self.nameLimit else { return false }
         return bytes.allSatisfy { byte in
@@ -152,7 +152,7 @@ extension SSHHost {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
                 UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "."), UInt8(ascii: "_"), UInt8(ascii: "-"):
                 true
-            default: false
+            default: others.utf8.contains(byte)
             }
         }
     }

@@ -56,11 +56,13 @@ extension Session {
     }
 
     func startHandshake(over socket: ClientSocket) {
-        // Behind a jump host the name goes no further than into libssh's messages.
-        let isDirect = self.nextAddress > 0
-        let address = isDirect ? self.prepared.addresses[self.nextAddress - 1].text : self.host.address
         self.addressDeadline = nil
-        guard let connection = Connection.make(over: socket, to: self.host, at: address, self.prepared.pins) else {
+        let pins = self.pins
+        if self.mayFetchCertificate, pins.accepted.isEmpty || self.keyRefusal != nil {
+            self.startFetchingCertificate(over: socket)
+            return
+        }
+        guard let connection = Connection.make(over: socket, to: self.host, pins) else {
             self.end(Failure("libssh would not begin a session with \(self.host.label)", .handshakeFailed))
             return
         }
@@ -76,8 +78,13 @@ extension Session {
         case .failed:
             self.end(self.handshakeFailed(connection.lastError))
         case .done:
-            if let refusal = HostKeyCheck.refusal(of: connection, for: self.host, self.prepared.pins) {
-                self.end(Failure(error: refusal, isWorthRepeating: false))
+            if let refusal = HostKeyCheck.refusal(of: connection, for: self.host, self.pins) {
+                if self.mayFetchCertificate {
+                    self.keyRefusal = refusal
+                    self.reconnect()
+                } else {
+                    self.end(Failure(error: refusal, isWorthRepeating: false))
+                }
                 return
             }
             self.state = .authenticating
@@ -88,10 +95,15 @@ extension Session {
     func authenticate(_ connection: Connection) {
         let step: Connection.Step
         switch self.prepared.proof {
-        case .key(let key):
-            step = connection.authenticate(with: key)
-        case .agent(let agent, let key):
-            guard let next = self.authenticate(connection, agent, key) else { return }
+        case .keys(let keys):
+            step = connection.authenticate(with: keys[self.refusedKeys])
+            if step == .failed, connection.isAlive, self.refusedKeys + 1 < keys.count {
+                self.refusedKeys += 1
+                self.authenticate(connection)
+                return
+            }
+        case .agent(let agent, let identities):
+            guard let next = self.authenticate(connection, agent, identities) else { return }
             step = next
         }
         switch step {
@@ -112,7 +124,7 @@ extension Session {
     private func authenticate(
         _ connection: Connection,
         _ agent: SSHAgent,
-        _ key: SSHPublicKey
+        _ identities: [[UInt8]]
     ) -> Connection.Step? {
         let answer: [UInt8]?
         switch self.agentTurn {
@@ -124,7 +136,7 @@ extension Session {
         case .notAsked, .done:
             answer = nil
         }
-        switch connection.authenticate(withAgentsKey: key, answer: answer) {
+        switch connection.authenticate(withAgents: identities, answer: answer) {
         case .again: return .again
         case .done: return .done
         case .failed: return .failed

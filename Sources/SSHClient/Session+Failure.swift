@@ -63,6 +63,12 @@ extension Session {
             case .keyFile(let path, _): "the key '\(path)'"
             case .agent(_, let key): "the agent's key \(key.fingerprint)"
             }
+        if let advice = self.prepared.certificateAdvice {
+            return Failure(
+                "\(host.label) refused user '\(host.user)' with \(key) (\(reason)); \(advice)",
+                .authenticationRefused
+            )
+        }
         return Failure(
             """
             \(host.label) refused user '\(host.user)' with \(key) (\(reason)); \

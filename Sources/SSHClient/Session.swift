@@ -55,6 +55,13 @@ final class Session: Sleeper {
     var askedAt: BootTime?
     var isSilent = false
     var agentTurn = AgentTurn.notAsked
+    /// How many of our keys the server has refused.
+    var refusedKeys = 0
+    /// Set while the socket is used to fetch the host's certificate.
+    var certificateFetch: HostCertificateFetch?
+    var hasFetchedCertificate = false
+    /// Why the host's key was refused before its certificate was fetched.
+    var keyRefusal: SSHError?
     /// Kept for the driver.
     var isToBeSettled = false
 
@@ -102,6 +109,8 @@ final class Session: Sleeper {
         switch self.state {
         case .connecting:
             self.finishConnect()
+        case .handshaking where self.certificateFetch != nil:
+            self.continueFetchingCertificate()
         case .handshaking:
             self.connection.map { self.shakeHands($0) }
         case .authenticating:

@@ -34,6 +34,18 @@ enum HostKey {
         return nil
     }
 
+    /// Like ``problem(with:)``, and also accepts a certificate, which stands for the key inside it.
+    static func problem(withKeyOrCertificate text: String) -> String? {
+        let words = text.split { $0 == " " || $0 == "\t" }.map(String.init)
+        guard let first = words.first, self.types.contains(where: { first == "\($0)-cert-v01@openssh.com" }) else {
+            return self.problem(with: text)
+        }
+        guard words.count > 1, let blob = self.decode(words[1]), blob.dropFirst(4).starts(with: first.utf8) else {
+            return "is cut off or damaged"
+        }
+        return nil
+    }
+
     /// The fields, each with its length in front, if they fill the key to its last byte.
     private static func fields(_ blob: [UInt8]) -> [[UInt8]]? {
         var fields: [[UInt8]] = []

@@ -46,7 +46,11 @@ struct SSHHosts: Sendable {
             guard let socket = agent.socket ?? SecretReading.variable("SSH_AUTH_SOCK") else {
                 throw Problem(message: "\(name): there is no ssh-agent; the environment has no SSH_AUTH_SOCK")
             }
-            return .agent(socket: socket, publicKey: try self.key(agent.publicKey, of: name, "the agent's public key"))
+            do throws(SSHPublicKey.FormatError) {
+                return .agent(socket: socket, publicKey: try SSHPublicKey(keyOrCertificate: agent.publicKey))
+            } catch {
+                throw Problem(message: "\(name): the agent's public key cannot be read: \(error)")
+            }
         }
         guard let source = access.passphrase else {
             return .keyFile(path: access.identityFile)

@@ -12,7 +12,7 @@ import Testing
     private static let other = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFRqW9YdB9hPUfqxOVSOziMOMuQLsgmfbRcvHLZ6olkt"
 
     private func accepted(_ text: String, _ host: String, port: UInt16 = 22) throws -> [String] {
-        try KnownHosts(Array(text.utf8)).pins(for: host, port: port).pins.accepted.map(\.description)
+        try KnownHosts(Array(text.utf8)).pins(for: host, port: port).accepted.map(\.description)
     }
 
     @Test func `SHA-1 and its HMAC agree with the published examples`() {
@@ -30,6 +30,9 @@ import Testing
         ("*,!zk1", "zk1", 22, false), ("!zk1,*", "zk2", 22, true), ("!zk1", "zk2", 22, false),
         ("[zk1]:2222", "zk1", 2_222, true), ("[zk1]:2222", "zk1", 22, false), ("[zk1]:2222", "zk1", 2_223, false),
         ("zk1", "zk1", 2_222, true), ("a*b*c", "aXbYbc", 22, true), ("a*b*c", "aXbYb", 22, false),
+        ("::1", "::1", 22, true), ("[::1]", "::1", 22, true), ("[::1]:22", "::1", 22, true),
+        ("[::1]:2222", "::1", 2_222, true), ("[::1]:2222", "::1", 22, false), ("*,!::1", "::1", 22, false),
+        ("2001:db8::1", "2001:DB8:0:0:0:0:0:1", 22, true), ("2001:db8::1", "2001:db8::11", 22, false),
     ])
     func `names and patterns match as they do for OpenSSH`(
         pattern: String,
@@ -140,7 +143,7 @@ import Testing
         #expect(try await self.refusal(by: pinned, server).code == .revokedHostKey)
     }
 
-    @Test func `a certificate authority is not enough, and the message says so`() async throws {
+    @Test func `a certificate authority does not vouch for a host without a certificate`() async throws {
         let (server, host, _) = try self.server { ["@cert-authority 127.0.0.1 \(try $0.hostKey())"] }
         let error = try await self.refusal(by: host, server)
         #expect(error.code == .unknownHostKey)

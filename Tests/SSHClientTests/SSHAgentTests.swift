@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// A real ssh-agent, which ends with its owner.
-private final class TestAgent: @unchecked Sendable {
+final class TestAgent: @unchecked Sendable {
     let socket: String
     private let process: pid_t
 

@@ -39,6 +39,27 @@ import Testing
         #expect(try inner.log().contains("Accepted publickey"))
     }
 
+    @Test func `a name with an underscore and a user with a domain are sent as they are`() async throws {
+        let outer = try TestServer(options: ["PermitOpen 127.0.0.1:*"])
+        var host = try self.host(outer, behind: [outer.host()])
+        host.user = #"CORP\ada"#
+        #expect(try await self.refusal(by: host).code == .authenticationRefused)
+        #expect(try outer.log().contains(#"nvalid user CORP\"#))
+        host.address = "kafka_1"
+        #expect(try await self.refusal(by: host).code == .unreachable)
+        #expect(try outer.log().contains("kafka_1"))
+    }
+
+    @Test func `IPv6 literals name a host and its jump host`() async throws {
+        let server = try TestServer()
+        // The IPv4-mapped form needs no IPv6 address on the loopback interface.
+        var jump = try server.host()
+        jump.address = "::ffff:127.0.0.1"
+        var host = try self.host(server, behind: [jump])
+        host.address = jump.address
+        #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
+    }
+
     @Test func `three hosts on the way carry a megabyte there and back`() async throws {
         let servers = try (0..<3).map { _ in try TestServer() }
         let inner = try TestServer()

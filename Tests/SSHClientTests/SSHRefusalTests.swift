@@ -154,7 +154,7 @@ import Testing
         #expect(try await self.refusal(by: host).code == .invalidHost)
     }
 
-    @Test(arguments: ["-l", "a b", "a;b", "$(id)", "a\u{1B}[2J", "", "a@b", String(repeating: "a", count: 254)])
+    @Test(arguments: ["-l", "a b", "a;b", "$(id)", "a\u{1B}[2J", "", "a`b", String(repeating: "a", count: 254)])
     func `a user that is more than a name reaches nobody`(user: String) async throws {
         var host = try Self.anyHost(port: 22)
         host.user = user

@@ -37,7 +37,10 @@ import Testing
         }
     }
 
-    @Test(arguments: [("CLibssh", "SSHClient"), ("CLibcurl", "CurlTransfer"), ("CLibYAML", "RunbookYAML")])
+    @Test(arguments: [
+        ("CLibssh", "SSHClient"), ("CLibcrypto", "SSHClient"), ("CLibcurl", "CurlTransfer"),
+        ("CLibYAML", "RunbookYAML"),
+    ])
     func `a C library is imported by its wrapper alone`(library: String, wrapper: String) throws {
         for file in try Repository.swiftFiles(under: "Sources") where !file.path.hasPrefix("Sources/\(wrapper)/") {
             for (number, line) in file.lines where line.contains("import \(library)") {
