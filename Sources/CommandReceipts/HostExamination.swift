@@ -8,8 +8,11 @@ package struct HostExamination: Hashable, Sendable {
     package let store: ReceiptStore
     /// Unguessable letters and digits: they mark our lines among what a login prints.
     package let nonce: String
+    /// Absolute paths of directories that probes must be able to read, if they exist.
+    package let directories: [String]
 
-    package init(store: ReceiptStore, nonce: String) {
+    package init(store: ReceiptStore, nonce: String, directories: [String] = []) {
+        self.directories = directories
         self.store = store
         self.nonce = nonce
     }
@@ -23,7 +26,8 @@ package struct HostExamination: Hashable, Sendable {
         program.append(.processes)
         program.append(.host)
         program.append(.examine)
-        return program.script(running: "h_examine", through: self.store)
+        let arguments = self.directories.map { " " + ShellQuoting.quote($0) }.joined()
+        return program.script(running: "h_examine" + arguments, through: self.store)
     }
 
     /// Reads what the host has sent; nil when our program did not run there.
@@ -47,6 +51,7 @@ package struct HostExamination: Hashable, Sendable {
             case "folder": portrait.folder = rest
             case "nearest": portrait.nearest = rest
             case "writable": portrait.isWritable = rest == "yes"
+            case "unreadable": portrait.unreadableDirectory = rest
             case "space": portrait.freeKibibytes = Self.freeKibibytes(words)
             default: break
             }
@@ -71,6 +76,8 @@ package struct HostSelfPortrait: Hashable, Sendable {
     package var nearest = ""
     package var isWritable = false
     package var freeKibibytes: Int64?
+    /// The first directory that keeps the user from reading one of ``HostExamination/directories``.
+    package var unreadableDirectory: String?
 }
 
 extension ShellText {
@@ -79,6 +86,13 @@ extension ShellText {
         h_examine() {
             h_say "time $(date +%s)"
             h_say "shell $SHELL"
+            for h_wanted do
+                h_near=$h_wanted
+                while [ ! -e "$h_near" ] && [ "$h_near" ]; do h_near=${h_near%/*}; done
+                [ -x "$h_near/" ] && { [ "$h_near" != "$h_wanted" ] || [ -r "$h_near" ]; } && continue
+                h_say "unreadable $h_near"
+                break
+            done
             h_host || return
             h_say "folder $h_s"
             h_near=$h_s

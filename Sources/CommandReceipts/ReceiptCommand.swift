@@ -93,9 +93,10 @@ package struct ReceiptCommand: Hashable, Sendable {
         self.outputLimit = outputLimit
     }
 
-    /// The words that run `script` by the host's sh.
+    /// The words that run `script` with the interpreter of its `#!` line, or else with the host's sh.
     package static func script(_ script: String, arguments: [ShellWord] = []) -> [ShellWord] {
-        ["sh", "-c", ShellWord(script), "selfheal-script"] + arguments
+        Shebang(of: script)?.command(running: script, arguments: arguments)
+            ?? ["sh", "-c", ShellWord(script), "selfheal-script"] + arguments
     }
 
     /// How long the host may take to answer when all goes as badly as it may: the budget, the grace, KILL, and its record.

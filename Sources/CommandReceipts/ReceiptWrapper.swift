@@ -167,17 +167,17 @@ package struct ReceiptWrapper: Hashable, Sendable {
     /// Answers with the runs that have receipts which are old enough to go, at most ``sweepRuns``.
     ///
     /// A run is what stands before the first full stop of a receipt's name.
-    package func list() -> RemoteScript {
+    package func list(skipping count: Int = 0) -> RemoteScript {
         var program = self.sweeping()
+        program.set("h_skip", Int64(max(count, 0)))
         program.set("h_most", Int64(Self.sweepRuns))
         return program.script(running: "h_list", through: self.store)
     }
 
     /// Removes the receipts of these runs whose commands have ended, and did so long enough ago.
     ///
-    /// Only runs that have ended and will never ask again may be named. What is sealed, runs, or is in doubt stays, and so does what
-    /// is younger than ``keptFor`` on the host's own clock. A receipt from before the last boot has no age on that clock: it goes if its
-    /// command's end was recorded, and the engine answers for its age.
+    /// Only runs that have ended and will never ask again may be named. A receipt stays while its command runs, and while it is younger than
+    /// ``keptFor`` on the host's clock. A receipt that is damaged or from before the last boot has no age on that clock, so the engine vouches for it.
     ///
     /// The names of the runs stay behind. From then on nothing of them is started, and what is missing of them is in doubt.
     package func sweep(_ runs: [ReceiptID]) -> RemoteScript {

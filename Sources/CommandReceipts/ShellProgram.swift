@@ -11,15 +11,18 @@ struct ShellProgram {
     /// `$(…)` reads by the block; a shell that reads its program from a pipe itself does so byte by byte.
     private static let launcher = #"sh -c 'eval "$(cat)"' selfheal"#
     /// What a program has besides its command's words, variables and input, and room for a few of those.
-    private static let usualSize = 20_480
+    private static let usualSize = 24_576
     private static let beginning = Array("{\nexec 2>/dev/null\n".utf8)
+
+    private static let beginningWithStreams = Array("{\nexec 3>&1 4>&2 2>/dev/null\n".utf8)
 
     private var bytes: [UInt8]
 
-    init() {
+    /// With `keepingStreams`, the login's standard output and error are available as descriptors 3 and 4.
+    init(keepingStreams: Bool = false) {
         self.bytes = []
         self.bytes.reserveCapacity(Self.usualSize)
-        self.bytes += Self.beginning
+        self.bytes += keepingStreams ? Self.beginningWithStreams : Self.beginning
     }
 
     mutating func set(_ name: String, _ value: String) {
@@ -51,29 +54,50 @@ struct ShellProgram {
 
     /// Defines what of the program depends on the command: its words, its environment and its input.
     mutating func define(_ command: ReceiptCommand) {
-        self.bytes += "h_command() { \"$@\"".utf8
-        for word in command.words {
-            self.bytes.append(UInt8(ascii: " "))
-            self.append(quoting: word.bytes)
-        }
-        self.bytes += " </dev/null >/dev/null; }\n".utf8
-        self.defineEnvironment(command.environment)
+        self.defineCommand(command.words, redirecting: " </dev/null >/dev/null")
+        self.defineEnvironment(command.environment, run: Self.run, alsoExporting: Self.supervisorExport)
         self.defineInput(command.standardInput)
     }
 
-    private mutating func defineEnvironment(_ environment: [ReceiptCommand.Variable]) {
+    /// Like ``define(_:)``, for a ``PlainProgram``: the input goes through a pipe instead of a file.
+    mutating func definePlain(_ command: ReceiptCommand) {
+        self.defineCommand(command.words, redirecting: "")
+        self.defineEnvironment(command.environment, run: Self.plainRun, alsoExporting: [])
+        guard let input = command.standardInput else {
+            self.bytes += "h_feed() { h_launch </dev/null; }\n".utf8
+            return
+        }
+        self.bytes += "h_feed() {\n{ :".utf8
+        self.appendPrinting(input, redirecting: "")
+        self.bytes += "\n} | h_launch\n}\n".utf8
+    }
+
+    private mutating func defineCommand(_ words: [ShellWord], redirecting redirection: String) {
+        self.bytes += "h_command() { \"$@\"".utf8
+        for word in words {
+            self.bytes.append(UInt8(ascii: " "))
+            self.append(quoting: word.bytes)
+        }
+        self.bytes += "\(redirection); }\n".utf8
+    }
+
+    private mutating func defineEnvironment(
+        _ environment: [ReceiptCommand.Variable],
+        run launcher: Launcher,
+        alsoExporting exports: [UInt8]
+    ) {
         self.bytes += "h_environment() {\n".utf8
         for (index, variable) in environment.enumerated() {
             self.bytes += "export SELFHEAL_\(index + 1)=".utf8
             self.append(quoting: variable.value.bytes)
             self.bytes.append(UInt8(ascii: "\n"))
         }
-        self.bytes += Self.supervisorExport
+        self.bytes += exports
         self.bytes += "export SELFHEAL_RUN=".utf8
         if environment.isEmpty {
-            self.bytes += Self.quotedRun
+            self.bytes += launcher.quoted
         } else {
-            var run = Self.runBeginning
+            var run = launcher.beginning
             for (index, variable) in environment.enumerated() {
                 run += "export \(variable.name)=\"$SELFHEAL_\(index + 1)\"\nunset SELFHEAL_\(index + 1)\n".utf8
             }
@@ -85,34 +109,53 @@ struct ShellProgram {
     /// The supervisor's program, quoted.
     private static let supervisorExport =
         Array("export SELFHEAL_SUPERVISE=".utf8)
-        + ShellQuoting.quote(ShellText([.processes, .taking, .ending, .watch, .supervise]).bytes)
+        + ShellQuoting.quote(ShellText([.processes, .taking, .ending, .watch, .leftovers, .supervise]).bytes)
         + [UInt8(ascii: "\n")]
-    private static let runBeginning = ShellText([.processes, .taking, .run]).bytes
-    /// The program that becomes a command without variables of its own, quoted.
-    private static let quotedRun = ShellQuoting.quote(Self.runBeginning + ShellText.runEnd.bytes)
+    private static let run = Launcher([.processes, .taking, .run])
+    private static let plainRun = Launcher([.processes, .plainRun])
 
-    /// Written in pieces: where `printf` is a program, one piece is one argument.
+    /// The program that becomes the command.
+    private struct Launcher {
+        let beginning: [UInt8]
+        /// The whole program for a command without variables, quoted.
+        let quoted: [UInt8]
+
+        init(_ parts: [ShellText]) {
+            self.beginning = ShellText(parts).bytes
+            self.quoted = ShellQuoting.quote(self.beginning + ShellText.runEnd.bytes)
+        }
+    }
+
     private mutating func defineInput(_ input: [UInt8]?) {
         guard let input else {
             self.bytes += "h_input() { :; }\n".utf8
             return
         }
         self.bytes += "h_input() {\nprintf '' >\"$h_e/in\"".utf8
+        self.appendPrinting(input, redirecting: " >>\"$h_e/in\"")
+        self.bytes += "\n}\n".utf8
+    }
+
+    /// Written in pieces: where `printf` is a program, one piece is one argument.
+    private mutating func appendPrinting(_ input: [UInt8], redirecting redirection: String) {
         var rest = input[...]
         while !rest.isEmpty {
             let piece = rest.prefix(16_384)
             rest = rest.dropFirst(piece.count)
             self.bytes += " &&\nprintf -- ".utf8
             self.append(quoting: ShellQuoting.printfFormat(piece))
-            self.bytes += " >>\"$h_e/in\"".utf8
+            self.bytes += redirection.utf8
         }
-        self.bytes += "\n}\n".utf8
     }
 
     func script(running verb: String, through store: ReceiptStore) -> RemoteScript {
-        let become = store.become.map { ShellQuoting.quote($0) + " " }.joined()
+        self.script(running: verb, become: store.become)
+    }
+
+    func script(running verb: String, become: [String]) -> RemoteScript {
+        let prefix = become.map { ShellQuoting.quote($0) + " " }.joined()
         return RemoteScript(
-            commandLine: "exec \(become)\(Self.launcher)",
+            commandLine: "exec \(prefix)\(Self.launcher)",
             standardInput: self.bytes + "\(verb)\n}\n".utf8
         )
     }

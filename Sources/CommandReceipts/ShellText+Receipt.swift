@@ -8,6 +8,7 @@
 //                 v1 sealed WHY BOOT UPTIME 0 .                  or by somebody who wants that it does not
 //     own.N       the same line, before process N tried to give it that name; own.0 where the file was there before its process
 //     out, err    what the command printed; `.head` and `.tail` appear beside them once they have been cut
+//     room        empty; it was filled once to check for free space
 //     stop        v1 timeout|stopped UPTIME GRACE .              the end was asked for
 //     stuck       the session survived KILL
 //     .swept/RUN  beside the receipts: some of that run are gone, because it has ended

@@ -65,13 +65,17 @@ extension ShellText {
             [ "$h_dot" = . ] && [ "$h_cpid" != "$$" ] && return 1
             # The status gets its room now: a disk that fills up later cannot take it away.
             h_err=
-            [ "$h_dot" = . ] && printf '%-63s\n' . >"$h_e/status.new" && h_input &&
+            [ "$h_dot" = . ] && printf '%-63s\n' . >"$h_e/status.new" && h_input && h_room &&
                 h_sync "$h_e/claim" "$h_e" "$h_s" && return
             h_refused=1
-            [ "$h_err" ] || h_excuse "$h_e/status.new"
+            [ "$h_err" ] || h_excuse "$h_e/excuse"
             rm -rf "$h_e"
             h_answer refused unwritable "$h_err"
             return 1
+        }
+        # Checks that `pid` will fit. On a disk that fills up between claim and `pid`, the command can be neither started nor sealed.
+        h_room() {
+            printf '%8192s' '' >>"$h_e/room" && printf '' >"$h_e/room"
         }
         # Takes the last chance to say no.
         h_launch() {
@@ -169,6 +173,7 @@ extension ShellText {
             # KILL, because whoever started us may have left TERM blocked. Its last sleep goes by itself.
             kill -s KILL "$h_watcher"
         fi
+        { h_trim_leftovers & } 5>>"$h_e/out" 6>>"$h_e/err"
         h_clock
         printf '%-63s\n' "v1 $h_code $h_how $h_now ." 1<>"$h_e/status.new" && mv -f "$h_e/status.new" "$h_e/status"
         """#
@@ -236,6 +241,31 @@ extension ShellText {
             [ -e "$h_f.head" ] || { head -c "$h_keep" "$h_f" >"$h_f.new" && mv -f "$h_f.new" "$h_f.head"; }
             tail -c "$h_keep" "$h_f" >"$h_f.new" && mv -f "$h_f.new" "$h_f.tail"
             printf '' >"$h_f"
+        }
+        """#
+    )
+
+    /// Keeps cutting the output files for as long as a process that the command left running writes to them.
+    ///
+    /// It has the files on descriptors 5 and 6, so it can still cut them after they were removed.
+    static let leftovers = ShellText(
+        #"""
+        h_trim_leftovers() {
+            h_cap=$((h_keep * 8 + 65536)) h_writer=/none
+            while h_writes "$h_writer" || h_find_writer; do
+                sleep 2 </dev/null 5>&- 6>&-
+                if [ -e "$h_e/out" ]; then h_trim out; else printf '' >/proc/self/fd/5; fi
+                if [ -e "$h_e/err" ]; then h_trim err; else printf '' >/proc/self/fd/6; fi
+            done
+        }
+        h_writes() {
+            [ "$1/fd/1" -ef /proc/self/fd/5 ] || [ "$1/fd/2" -ef /proc/self/fd/6 ] || [ "$1/fd/2" -ef /proc/self/fd/5 ]
+        }
+        h_find_writer() {
+            for h_writer in /proc/[0-9]*; do
+                h_writes "$h_writer" && return
+            done
+            return 1
         }
         """#
     )

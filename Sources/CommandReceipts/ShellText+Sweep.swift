@@ -8,14 +8,16 @@ extension ShellText {
     /// receipt goes, and every verb looks for them where it finds no receipt.
     static let sweep = ShellText(
         #"""
-        # Whether the command of receipt h_e has ended, how it did is written down, and that was long enough ago.
+        # Whether nothing of receipt h_e is running, and it is old enough. Where the host cannot tell the age, the engine vouches for it.
         h_over() {
+            h_cboot=
             h_look
             case $h_state in
-            done) [ $((h_now - h_claimed)) -ge "$h_oldest" ] ;;
-            rebooted) [ "$h_dot" = . ] ;;
-            *) return 1 ;;
+            running | never) return 1 ;;
+            stuck) [ -z "$h_living" ] || return 1 ;;
+            torn) return 0 ;;
             esac
+            [ "$h_cboot" != "$h_boot" ] || [ $((h_now - h_claimed)) -ge "$h_oldest" ]
         }
         # Receipts are sorted by name, so those of one run stand together.
         h_list() {
@@ -26,6 +28,7 @@ extension ShellText {
                 [ "${h_name%%.*}" = "$h_run" ] || { [ -d "$h_e" ] && h_over; } || continue
                 [ "${h_name%%.*}" = "$h_run" ] && continue
                 h_run=${h_name%%.*}
+                [ "$h_skip" = 0 ] || { h_skip=$((h_skip - 1)); continue; }
                 h_found="$h_found $h_run"
                 h_count=$((h_count + 1))
                 [ "$h_count" -lt "$h_most" ] || break

@@ -57,6 +57,10 @@ package struct HostAnswer: Hashable, Sendable {
     package var secondsAhead: Double?
     package var secondsUnsure: Double
     package var took: Milliseconds
+    /// The user that `become` switched to; `nil` for the login user.
+    package var user: String?
+    /// A directory that keeps that user from reading ZooKeeper's data.
+    package var unreadableDirectory: String?
 
     package init(
         shell: String,
@@ -152,6 +156,11 @@ package struct HostFinding: Hashable, Sendable {
             self.add(check, .fine, "ok")
         }
         self.judgeClock(answer)
+        if let directory = answer.unreadableDirectory {
+            let says = "\(Self.user(of: answer)) cannot read \(directory), so 'disk_epoch' probes will be unknown"
+            let cure = "set 'become' to the user that owns ZooKeeper's data, or grant read access"
+            self.findings.append(Finding(self.node, .wrong, says, cure: cure))
+        }
         if let refusal = answer.refusal {
             if refusal.check == .needs {
                 self.add(.shell, .fine, Self.program(answer.shell))
@@ -174,7 +183,7 @@ package struct HostFinding: Hashable, Sendable {
             answer.nearest == answer.folder
             ? "the folder of receipts, \(answer.folder), cannot be written to"
             : "the folder of receipts, \(answer.folder), cannot be made: \(answer.nearest) is no folder that can be written to"
-        let cure = "every command would be refused; give \(answer.nearest) to the user that logs in, or move it away"
+        let cure = "every command would be refused; give \(answer.nearest) to \(Self.user(of: answer)), or move it away"
         self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, says, cure: cure))
     }
 
@@ -218,6 +227,10 @@ package struct HostFinding: Hashable, Sendable {
             cure: "no promise of Selfheal rests on it, but logs and certificates do; look at 'timedatectl' on both"
         )
         self.add(.clock, .wrong, word, finding)
+    }
+
+    private static func user(of answer: HostAnswer) -> String {
+        answer.user.map { "user '\($0)'" } ?? "the user that logs in"
     }
 
     private static func program(_ path: String) -> String {

@@ -29,7 +29,7 @@ extension NodeMonitor {
                 return nil
             }
             return .http(url: url ?? nil, port: asked.port, path: path)
-        case .ssh(let command):
+        case .ssh(let command, _):
             let words = command.compactMap(text)
             return words.count == command.count ? .ssh(words) : nil
         }

@@ -45,6 +45,8 @@ package struct ProbeOrder: Hashable, Sendable {
     package var targets: [NodeName]
     /// For each target.
     package var timeout: Milliseconds
+    /// Overrides the targets' default `become`.
+    package var become: BecomeChoice?
 
     package init(question: Question, targets: [NodeName], timeout: Milliseconds) {
         self.question = question

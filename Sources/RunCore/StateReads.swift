@@ -244,7 +244,7 @@ extension ProbeSpecification {
         case .dns(let question): question.texts
         case .jmx(let question): question.texts
         case .kubernetes(let question): question.texts
-        case .ssh(let command): command
+        case .ssh(let command, _): command
         }
     }
 }

@@ -102,7 +102,7 @@ extension ProbeOrder {
                 path = text
             }
             question = .http(url: url, port: http.port, path: path)
-        case .ssh(let command):
+        case .ssh(let command, _):
             let words = command.compactMap { context.exactText(of: $0) }
             guard words.count == command.count else {
                 return nil
@@ -110,6 +110,7 @@ extension ProbeOrder {
             question = .ssh(words)
         }
         self.init(question: question, targets: targets, timeout: timeout)
+        self.become = specification.become
     }
 }
 

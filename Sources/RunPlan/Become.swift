@@ -52,6 +52,26 @@ package enum BecomeChoice: Hashable, Sendable, Codable {
     private enum UserCodingKeys: String, CodingKey { case _0 = "_0" }
 }
 
+extension ProbeSpecification {
+    /// The probe's own choice of user; `nil` if the node's default applies.
+    package var become: BecomeChoice? {
+        if case .ssh(_, let become) = self { become } else { nil }
+    }
+}
+
+extension Node {
+    /// Returns the node with its default `become` overridden by `choice`.
+    package func becoming(_ choice: BecomeChoice?) -> Node {
+        var node = self
+        switch choice {
+        case nil: break
+        case .some(.none): node.ssh?.become = nil
+        case .some(.user(let become)): node.ssh?.become = become
+        }
+        return node
+    }
+}
+
 /// Where a secret is to be had, which is all that an inventory knows of it.
 package enum SecretSource: Hashable, Sendable, Codable {
     case variable(String)

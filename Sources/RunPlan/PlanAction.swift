@@ -177,8 +177,8 @@ package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     case dns(DNSQuestion<Template>)
     case jmx(JMXQuestion<Template>)
     case kubernetes(KubernetesQuestion<Template>)
-    /// A command that only reads, run over SSH.
-    case ssh(command: [Template])
+    /// A command that only reads, run over SSH; without `become`, the node's default applies.
+    case ssh(command: [Template], become: BecomeChoice? = nil)
 
     /// The port of each target that it asks by name or number, where it says one.
     package var port: String? {
@@ -224,7 +224,11 @@ package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     private enum DnsCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum JmxCodingKeys: String, CodingKey { case _0 = "_0" }
     private enum KubernetesCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum SshCodingKeys: String, CodingKey { case command = "command" }
+
+    private enum SshCodingKeys: String, CodingKey {
+        case command = "command"
+        case become = "become"
+    }
 }
 
 package struct HTTPQuestion: Hashable, Sendable, Codable {

@@ -28,7 +28,7 @@ extension Scenario.Answer.Question {
     /// Whether the probe may turn out to ask this, whatever the expressions in it give.
     func mayFit(_ probe: ProbeSpecification) -> Bool {
         switch (self, probe) {
-        case (.ssh(let words), .ssh(let command)):
+        case (.ssh(let words), .ssh(let command, _)):
             Self.isBeginning(words, of: command.enumerated().map { $1.knownWord(isProgram: $0 == 0) })
         case (.http(let place), .http(let question)):
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
@@ -94,7 +94,7 @@ extension ProbeSpecification {
     /// As an answer would write the question, where it can be told.
     fileprivate var askedText: String? {
         switch self {
-        case .ssh(let command):
+        case .ssh(let command, _):
             Scenario.Answer.Question.named(command.map { $0.knownWord(isProgram: true) }).first?.map { program in
                 "ssh: \(program.split(separator: "/").last.map { String($0) } ?? program)"
             }

@@ -6,8 +6,8 @@ import RunbookLanguage
 import RunbookSource
 
 extension RunbookCompiler {
-    mutating func become(_ syntax: RunSyntax, isLocal: Bool) -> BecomeChoice? {
-        guard let become = syntax.become else {
+    mutating func become(_ become: Spanned<BecomeSyntax>?, isLocal: Bool) -> BecomeChoice? {
+        guard let become else {
             return nil
         }
         switch become.value {
@@ -35,7 +35,8 @@ extension RunbookCompiler {
         return name.utf8.allSatisfy { byte in
             switch byte {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: "."):
+                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "_"), UInt8(ascii: "-"), UInt8(ascii: "."),
+                UInt8(ascii: "@"), UInt8(ascii: "\\"):
                 true
             default: false
             }

@@ -130,7 +130,9 @@ extension RunbookCompiler {
             return question.mapTexts { self.template($0, in: scope.types) }.map { .dns($0) }
         case .jmx(let question, let span): return self.jmx(question, at: span, scope)
         case .kubernetes(let question, let span): return self.kubernetes(question, at: span, scope)
-        case .ssh(let command): return .ssh(command: command.compactMap { self.template($0, in: scope.types) })
+        case .ssh(let command, let become):
+            let words = command.compactMap { self.template($0, in: scope.types) }
+            return .ssh(command: words, become: self.become(become, isLocal: false))
         }
     }
 
@@ -189,7 +191,7 @@ extension RunbookCompiler {
         }
         scope.commands = syntax.knownCommands
         action.knownEffect = syntax.knownEffect(of: scope.commands)
-        action.become = self.become(syntax, isLocal: isLocal)
+        action.become = self.become(syntax.become, isLocal: isLocal)
         action.directory = syntax.directory.flatMap { self.template($0, in: types) }
         action.input = syntax.input.flatMap { self.sentTemplate($0, in: types) }
         return .run(action)

@@ -27,5 +27,5 @@ package indirect enum ProbeKindSyntax: Sendable {
     case dns(DNSQuestion<TemplateSyntax>)
     case jmx(JMXQuestion<TemplateSyntax>, span: SourceSpan)
     case kubernetes(KubernetesQuestion<TemplateSyntax>, span: SourceSpan)
-    case ssh(command: [TemplateSyntax])
+    case ssh(command: [TemplateSyntax], become: Spanned<BecomeSyntax>?)
 }

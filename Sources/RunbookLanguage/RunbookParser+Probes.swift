@@ -50,13 +50,14 @@ extension RunbookParser {
         case "jmx": return Self.jmx(&body, at: pair.key.span)
         case "kubernetes": return Self.kubernetes(&body, at: pair.key.span)
         default:
+            let become = body.take("become").flatMap { self.become($0, body) }
             guard let words = body.require("command", because: "the words of a command that only reads") else {
                 return nil
             }
             if words.sequence?.isEmpty ?? false {
                 self.sink.report(.wrongShape("'command'", needed: "a list of words", found: words, help: nil))
             }
-            return body.templates("command").map { .ssh(command: $0) }
+            return body.templates("command").map { .ssh(command: $0, become: become) }
         }
     }
 

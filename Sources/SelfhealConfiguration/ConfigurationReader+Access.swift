@@ -113,7 +113,13 @@ extension ConfigurationReader {
     }
 
     func user(_ reader: inout MappingReader) -> String? {
-        reader.text("user").flatMap { self.name($0, "user") }?.value
+        reader.text("user").flatMap(self.account)?.value
+    }
+
+    /// The name of a user on a host, which may have a domain in front: `DOMAIN\user`.
+    func account(_ text: Spanned<String>) -> Spanned<String>? {
+        let parts = text.value.split(separator: "\\", omittingEmptySubsequences: false)
+        return parts.count == 2 && parts.allSatisfy { Characters.isName(String($0)) } ? text : self.name(text, "user")
     }
 
     private func hostKey(_ text: Spanned<String>) -> String? {

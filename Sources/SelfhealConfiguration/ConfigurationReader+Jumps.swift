@@ -119,7 +119,7 @@ extension ConfigurationReader {
             self.sink.report(.agentWithoutKey(at: pair.key.span))
             return proof
         }
-        if let problem = HostKey.problem(with: key.value) {
+        if let problem = HostKey.problem(withKeyOrCertificate: key.value) {
             self.sink.report(.badPublicKey(problem, at: key.span))
             return proof
         }
@@ -151,14 +151,14 @@ extension ConfigurationReader {
             return nil
         }
         guard node.mapping != nil else {
-            return reader.text(node, "become").flatMap { self.name($0, "user") }.map { Become(user: $0.value) }
+            return reader.text(node, "become").flatMap { self.account($0) }.map { Become(user: $0.value) }
         }
         guard var inner = MappingReader(node, what: "'become'", sink: self.sink) else {
             return nil
         }
         defer { inner.finish() }
         let user = inner.requiredText("user", because: "say who runs commands: user: kafka").flatMap {
-            self.name($0, "user")
+            self.account($0)
         }
         let method = inner.word("method", BecomeMethod.self)
         let receipts = inner.text("receipts")

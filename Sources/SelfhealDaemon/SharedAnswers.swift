@@ -37,14 +37,15 @@ struct SharingProber: ProbeRunner {
         else {
             return await self.base.look(at: target, by: name, in: inventory, within: time)
         }
-        let order = ProbeOrder(
+        var order = ProbeOrder(
             question: question,
             targets: question.asks(node) ? [target] : [],
             timeout: time ?? monitor.timeout ?? self.settings.timeout
         )
+        order.become = monitor.probe.become
         // Between two looks of one monitor there is always a new answer.
         let lifetime = self.settings.interval(of: monitor).duration / 2
-        let facts = await self.answers.answer(to: order, youngerThan: lifetime) {
+        let facts = await self.answers.answer(to: order, youngerThan: lifetime) { [order] in
             await self.base.probe(order, in: inventory).first?.facts ?? [:]
         }
         return ProbeReport(target: target, facts: monitor.judged(facts, about: node, asking: question))

@@ -53,24 +53,54 @@ package struct HostVisits: Sendable {
         guard left > .zero else {
             return HostFacts(node: node.name.text, visit: .notAsked(self.limit))
         }
-        return HostFacts(
-            node: node.name.text,
-            visit: await self.ask(node, family: family, within: min(left, Self.each))
+        let time = min(left, Self.each)
+        let begun = self.clock.now
+        // Service commands run as the login user even where everything else runs behind sudo.
+        let hasBecome = node.ssh?.become != nil
+        let login = await self.ask(
+            node.becoming(BecomeChoice.none),
+            family: family,
+            readsData: !hasBecome,
+            within: time
         )
+        guard hasBecome, case .answered(let answer) = login else {
+            return HostFacts(node: node.name.text, visit: login)
+        }
+        let rest = Milliseconds(max(time.count - self.clock.now.elapsed(since: begun).count, 1))
+        let other = await self.ask(node, family: family, readsData: true, within: rest)
+        guard case .answered(var otherAnswer) = other else {
+            return HostFacts(node: node.name.text, visit: other)
+        }
+        otherAnswer.shell = answer.shell
+        let visits = [HostFacts.Visit.answered(otherAnswer), login].map { HostFacts(node: node.name.text, visit: $0) }
+        return visits.first { HostFinding($0).grade == .wrong } ?? visits[0]
     }
 
-    private func ask(_ node: Node, family: String?, within time: Milliseconds) async -> HostFacts.Visit {
+    /// Examines the host as the node's `become` user; with `readsData`, that user must be able to read ZooKeeper's data.
+    private func ask(
+        _ node: Node,
+        family: String?,
+        readsData: Bool,
+        within time: Milliseconds
+    ) async -> HostFacts.Visit {
         let host: SSHHost
         do throws(SSHHosts.Problem) {
             host = try SSHHosts().host(of: node)
         } catch {
             return .stopped(at: .name, passed: [], says: error.message)
         }
-        let folder = family.map { "\(ReceiptStore.defaultFolder)/\($0)" } ?? ReceiptStore.defaultFolder
-        guard let store = try? ReceiptStore(folder: folder) else {
-            return .stopped(at: .receipts, passed: [], says: "'\(folder)' cannot be the folder of receipts")
+        let place: ReceiptCommandRunner.Place
+        do {
+            place = try ReceiptCommandRunner.Place(of: node, family: family, through: self.client)
+        } catch {
+            return .stopped(at: .receipts, passed: [], says: error.message)
         }
-        let question = HostExamination(store: store, nonce: Nonce.fresh())
+        let directories = [node.dataFolder, node.logFolder].compactMap { $0 }.flatMap { [$0, "\($0)/version-2"] }
+        let question = HostExamination(
+            store: place.store,
+            nonce: Nonce.fresh(),
+            directories: readsData ? directories : []
+        )
         var reached = host
         reached.connectTimeout = min(Self.connecting, time.duration)
         let before = self.clock.now
@@ -82,7 +112,7 @@ package struct HostVisits: Sendable {
                 timeout: time.duration,
                 outputLimit: Self.outputLimit
             )
-            return self.read(result, question, before)
+            return self.read(result, question, before, at: place, as: node.ssh?.become?.user)
         } catch {
             return .stopped(
                 at: error.code.check,
@@ -92,45 +122,39 @@ package struct HostVisits: Sendable {
         }
     }
 
-    private func read(_ result: SSHCommandResult, _ question: HostExamination, _ before: Instant) -> HostFacts.Visit {
+    private func read(
+        _ result: SSHCommandResult,
+        _ question: HostExamination,
+        _ before: Instant,
+        at place: ReceiptCommandRunner.Place,
+        as user: String?
+    ) -> HostFacts.Visit {
         let after = self.clock.now
         guard let portrait = question.answer(result.standardOutput) else {
-            let said = String(decoding: result.standardOutput + result.standardError, as: UTF8.self)
-            return .stopped(
-                at: .shell,
-                passed: HostCheck.shell.earlier,
-                says: ShellChatter.complaint(said, exitStatus: result.exitStatus)
+            let failure = LoginFailure(
+                status: result.exitStatus,
+                output: result.standardOutput,
+                errors: result.standardError
             )
+            let says = failure.refusalToBecome(at: place) ?? failure.description
+            return .stopped(at: .shell, passed: HostCheck.shell.earlier, says: says)
         }
         // The host read its clock between the two, and shows whole seconds.
         let middle = Double(before.milliseconds + after.milliseconds) / 2_000
-        return .answered(
-            HostAnswer(
-                shell: portrait.shell,
-                refusal: portrait.refusal.map { HostRefusal($0.check, $0.description) },
-                folder: portrait.folder,
-                nearest: portrait.nearest,
-                isWritable: portrait.isWritable,
-                freeKibibytes: portrait.freeKibibytes,
-                secondsAhead: portrait.secondsSinceEpoch.map { Double($0) + 0.5 - middle },
-                secondsUnsure: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
-                took: after.elapsed(since: before)
-            )
+        var answer = HostAnswer(
+            shell: portrait.shell,
+            refusal: portrait.refusal.map { HostRefusal($0.check, $0.description) },
+            folder: portrait.folder,
+            nearest: portrait.nearest,
+            isWritable: portrait.isWritable,
+            freeKibibytes: portrait.freeKibibytes,
+            secondsAhead: portrait.secondsSinceEpoch.map { Double($0) + 0.5 - middle },
+            secondsUnsure: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
+            took: after.elapsed(since: before)
         )
-    }
-}
-
-/// What an account that runs no commands says instead.
-private enum ShellChatter {
-    private static let shown = 120
-
-    static func complaint(_ said: String, exitStatus: Int32?) -> String {
-        let line = said.split(whereSeparator: \.isNewline).first.map { String($0.prefix(self.shown)) }
-        let clean = line.map { String($0.map { $0.isASCII && !$0.isLetter && $0.asciiValue ?? 32 < 32 ? "?" : $0 }) }
-        let status = exitStatus.map { "status \($0)" } ?? "a signal"
-        let words = clean.map { "'\($0)'" } ?? "nothing"
-        return "its login runs no commands: it said \(words) and ended with \(status); "
-            + "give the account sh, dash, bash or busybox as login shell, and no ForceCommand"
+        answer.user = user
+        answer.unreadableDirectory = portrait.unreadableDirectory
+        return .answered(answer)
     }
 }
 

@@ -21,8 +21,7 @@ package struct LiveProbeRunner: ProbeRunner {
     /// Of brokers fewer: what one of them tells of a large cluster is long.
     private static let brokerWidth = 32
     let prober: SocketProber
-    private let client: SSHClient
-    private let hosts = SSHHosts()
+    let ssh: SSHProbeRunner
     let kafkaKeys = KafkaKeys()
     let requests: RequestLedger
     /// For `https`; without it nobody is asked over TLS.
@@ -47,7 +46,7 @@ package struct LiveProbeRunner: ProbeRunner {
         secrets: ConfiguredSecrets = ConfiguredSecrets()
     ) {
         self.prober = prober
-        self.client = client
+        self.ssh = SSHProbeRunner(client: client)
         self.transfer = transfer
         self.trustedAuthorities = trustedAuthorities
         self.resolverFile = resolverFile
@@ -66,7 +65,7 @@ package struct LiveProbeRunner: ProbeRunner {
         var width = Self.width
         if case .kafka = order.question { width = Self.brokerWidth }
         return await self.each(order.targets, atOnce: width) { target in
-            guard let node = inventory[target] else {
+            guard let node = inventory[target]?.becoming(order.become) else {
                 return ["problem": .string("\(target) is not in the inventory")]
             }
             if case .kafka(let questions) = order.question {
@@ -197,32 +196,6 @@ package struct LiveProbeRunner: ProbeRunner {
         }
     }
 
-    private func askSSH(_ words: [String], of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
-        do {
-            let result = try await self.client.run(
-                ShellWords.join(words),
-                on: try self.hosts.host(of: node),
-                timeout: timeout.duration,
-                outputLimit: 64 * 1024
-            )
-            var facts: [String: Fact] = [
-                "answered": .bool(true),
-                "stdout": .string(String(decoding: result.standardOutput, as: UTF8.self)),
-                "stderr": .string(String(decoding: result.standardError, as: UTF8.self)),
-                "latency": .span(Milliseconds(result.duration)),
-                "problem": .string(""),
-            ]
-            if let status = result.exitStatus {
-                facts["exit_status"] = .int(Int64(status))
-            }
-            return facts
-        } catch let error as SSHError {
-            return ["problem": .string(error.message)]
-        } catch {
-            return ["problem": .string("\(error)")]
-        }
-    }
-
     // MARK: ZooKeeper
 
     private func askZooKeeper(
@@ -252,33 +225,6 @@ package struct LiveProbeRunner: ProbeRunner {
         var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
         facts["latency"] = .span(latency)
         return facts
-    }
-
-    private func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
-        guard let data = node.dataFolder else {
-            return .unknown("the inventory does not name the data_dir of \(node.name)")
-        }
-        let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logFolder)
-        do {
-            let result = try await self.client.run(
-                ShellWords.join(["sh", "-s", "--"] + arguments),
-                on: try self.hosts.host(of: node),
-                standardInput: Array(DiskStateScript.text.utf8),
-                timeout: timeout.duration,
-                outputLimit: DiskStateScript.outputLimit
-            )
-            guard result.exitStatus == 0 else {
-                let words = String(decoding: result.standardError.prefix(200), as: UTF8.self)
-                return .unknown("looking at the disk ended with status \(result.exitStatus ?? -1): \(words)")
-            }
-            return ZooKeeperDiskState(scriptOutput: result.standardOutput)
-        } catch let error as SSHError {
-            return .unknown(error.message)
-        } catch let problem as SSHHosts.Problem {
-            return .unknown(problem.message)
-        } catch {
-            return .unknown("\(error)")
-        }
     }
 }
 

@@ -28,8 +28,22 @@ struct LocalTransport: ShellTransport {
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
     ) async -> ShellResult {
+        await self.stream(script, timeout: timeout) { stream, bytes in
+            if stream == .standardOutput {
+                onBytes(bytes)
+            }
+        }
+    }
+
+    var killsOnTimeout: Bool { true }
+
+    func stream(
+        _ script: RemoteScript,
+        timeout: Duration,
+        onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
+    ) async -> ShellResult {
         let shell = LocalShell(environment: self.environment)
-        let task = Task.immediate { await shell.run(script, onBytes: onBytes) }
+        let task = Task.immediate { await shell.run(script, onOutput: onOutput) }
         let timer = Task {
             guard (try? await Task.sleep(for: timeout, clock: .continuous)) != nil else {
                 return
@@ -67,7 +81,10 @@ private final class LocalShell: Sendable {
         self.environment = environment
     }
 
-    func run(_ script: RemoteScript, onBytes: @escaping @Sendable ([UInt8]) -> Void) async -> ShellResult {
+    func run(
+        _ script: RemoteScript,
+        onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
+    ) async -> ShellResult {
         var options = PlatformOptions()
         options.createSession = true
         do {
@@ -78,15 +95,22 @@ private final class LocalShell: Sendable {
                 platformOptions: options,
                 input: .array(script.standardInput),
                 output: .sequence,
-                error: .discarded
+                error: .sequence
             ) { execution in
                 let session = execution.processIdentifier.value
                 self.state.withLock { state in
                     state.session = session
                     state.hasStarted = true
                 }
-                for try await buffer in execution.standardOutput {
-                    onBytes(buffer.withUnsafeBytes { Array($0) })
+                try await withThrowingDiscardingTaskGroup { group in
+                    group.addTask {
+                        for try await buffer in execution.standardError {
+                            onOutput(.standardError, buffer.withUnsafeBytes { Array($0) })
+                        }
+                    }
+                    for try await buffer in execution.standardOutput {
+                        onOutput(.standardOutput, buffer.withUnsafeBytes { Array($0) })
+                    }
                 }
             }
             switch result.terminationStatus {

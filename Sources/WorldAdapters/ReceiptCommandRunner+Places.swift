@@ -18,6 +18,8 @@ extension ReceiptCommandRunner {
 
     struct PlaceError: Error {
         let message: String
+        /// The host's refusal, if that is the cause.
+        var refusal: ReceiptRefusal?
     }
 }
 
@@ -47,7 +49,8 @@ extension ReceiptCommandRunner.Place {
     /// Part of stored setting keys, so it must keep its wording.
     static let thisMachine = "the engine's machine"
 
-    init(of node: Node, family: String, through client: SSHClient) throws(ReceiptCommandRunner.PlaceError) {
+    /// `family` is `nil` for probes, which keep no receipts.
+    init(of node: Node, family: String?, through client: SSHClient) throws(ReceiptCommandRunner.PlaceError) {
         let host: SSHHost
         do throws(SSHHosts.Problem) {
             host = try SSHHosts().host(of: node)

@@ -4,96 +4,86 @@
 import CommandReceipts
 import RunCore
 import RunPlan
+import RunPorts
 import RunVocabulary
 import Synchronization
 
+/// Commands without a receipt: one that is not seen to end is in doubt.
 extension ReceiptCommandRunner {
-    /// A command that must not be repeated and leaves no receipt: what is not seen to end is in doubt.
     func runUnguarded(_ act: Act, on node: Node?) async -> CommandReport {
+        let place: Place
         do {
-            let place = try self.place(of: node)
-            guard !self.isStopAsked(act.effect) else {
-                return CommandReport(.notSent(reason: "it was stopped before it was sent"))
-            }
-            return await Self.runPlain(act, at: self.place(place, for: act))
+            place = self.place(try self.place(of: node), for: act)
         } catch {
             return CommandReport(.notSent(reason: error.message))
         }
+        guard !self.isStopAsked(act.effect) else {
+            return CommandReport(.notSent(reason: "it was stopped before it was sent"))
+        }
+        let (words, environment) = Self.parts(of: act)
+        var program = PlainProgram(words, timeout: act.timeout.duration)
+        program.environment = environment
+        program.workingDirectory = act.setting.directory
+        program.standardInput = act.setting.input.map { Array($0.value.utf8) }
+        program.grace = Self.grace
+        let slack = Self.grace + ReceiptWrapper.confirmation + self.patience.slack
+        return CommandReport(await place.run(program, slack: slack, outputLimit: Self.share(of: act)))
     }
 
-    private static func runPlain(_ act: Act, at place: Place) async -> CommandReport {
-        let greeting = Nonce.fresh()
-        let script: RemoteScript
-        do throws(ReceiptError) {
-            script = try Self.plainScript(act, become: place.store.become, greeting: greeting)
-        } catch {
-            return CommandReport(.notSent(reason: error.message))
+    /// Runs a command that is safe to repeat although its receipt cannot be written, so that a full disk can be emptied.
+    ///
+    /// The engine's store records this first. Otherwise the missing receipt would tell a restarted engine that the command never ran.
+    ///
+    /// - Returns: `nil` if the host refused for another reason, or the command needs its receipt.
+    func runWithoutReceipt(
+        _ act: Act,
+        on node: Node?,
+        after refusal: ReceiptRefusal?,
+        onOutput: @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport? {
+        guard case .storeUnwritable(let reason)? = refusal, Self.mayRunWithoutReceipt(act),
+            (try? await self.memory.remember("none", at: Self.missingReceiptKey(act))) != nil
+        else {
+            return nil
         }
-        let output = Mutex(PlainOutput(greeting: greeting, limit: act.outputLimit))
-        let result = await place.transport.run(script, timeout: act.timeout.duration) { bytes in
-            output.withLock { $0.consume(bytes) }
-        }
-        let printed = output.withLock { $0 }
-        func report(_ ending: CommandReport.Ending, _ errors: [UInt8] = []) -> CommandReport {
-            CommandReport(
-                ending,
-                standardOutput: String(decoding: printed.kept, as: UTF8.self),
-                standardError: String(decoding: errors, as: UTF8.self),
-                isOutputCut: printed.isCut
-            ).bounded(to: act.outputLimit)
-        }
-        switch result {
-        case .notSent(let reason): return CommandReport(.notSent(reason: reason))
-        case .broken(let reason): return report(.inDoubt(reason: reason))
-        case .ended(.timeIsUp): return report(.timedOut)
-        case .ended(.cancelled): return report(.stopped)
-        case .exited(let status?, let errors):
-            if !printed.isGreeted, let refusal = Self.refusalToBecome(status, errors, at: place) {
-                return CommandReport(.notSent(reason: refusal))
-            }
-            return report(.exited(status: Int(status)), errors)
-        case .exited(nil, _): return report(.signalled(name: "unknown"))
-        }
+        self.state.withLock { $0.flights[act.effect]?.hasReceipt = false }
+        let note = "selfheal: running without a receipt, which could not be written: \(reason)\n"
+        onOutput(CommandOutput(effect: act.effect, isError: true, text: note))
+        return await self.runUnguarded(act, on: node)
+    }
+
+    /// Whether this engine or an earlier one decided to send the command without a receipt.
+    func wasSentWithoutReceipt(_ act: Act) async throws -> Bool {
+        guard Self.mayRunWithoutReceipt(act) else { return false }
+        return try await self.memory.incarnation(at: Self.missingReceiptKey(act)) != nil
+    }
+
+    private static func mayRunWithoutReceipt(_ act: Act) -> Bool {
+        act.repeating == .safe || !act.effectClass.changesTheWorld
+    }
+
+    /// Part of stored setting keys, so it must keep its wording.
+    private static func missingReceiptKey(_ act: Act) -> String {
+        "receipt of \(act.effect.text)"
     }
 }
 
-/// What a command without a receipt prints: all that comes after the greeting, up to a limit.
-struct PlainOutput {
-    private let mark: [UInt8]
-    private let limit: Int
-    /// What came before the greeting, as far as it could hold its beginning.
-    private var chatter: [UInt8] = []
-    private(set) var kept: [UInt8] = []
-    private(set) var isGreeted = false
-    private(set) var isCut = false
-
-    init(greeting: String, limit: Int) {
-        self.mark = Array("\n\(greeting)\n".utf8)
-        self.limit = limit
-    }
-
-    mutating func consume(_ bytes: [UInt8]) {
-        guard !self.isGreeted else {
-            self.keep(bytes[...])
-            return
-        }
-        self.chatter += bytes
-        var start = 0
-        while start + self.mark.count <= self.chatter.count {
-            if self.chatter[start...].starts(with: self.mark) {
-                self.isGreeted = true
-                self.keep(self.chatter[(start + self.mark.count)...])
-                self.chatter = []
-                return
+extension CommandReport {
+    fileprivate init(_ result: PlainResult) {
+        let ending: Ending =
+            switch result.ending {
+            case .exited(let status): .exited(status: Int(status))
+            case .signalled: .signalled(name: "unknown")
+            case .timedOut: .timedOut
+            case .stopped: .stopped
+            case .notStarted(let reason): .notSent(reason: reason)
+            case .unknown(let reason): .inDoubt(reason: reason)
             }
-            start += 1
-        }
-        self.chatter.removeFirst(start)
-    }
-
-    private mutating func keep(_ bytes: ArraySlice<UInt8>) {
-        let room = self.limit - self.kept.count
-        self.kept += bytes.prefix(max(room, 0))
-        self.isCut = self.isCut || bytes.count > room
+        self.init(
+            ending,
+            standardOutput: result.standardOutput.text,
+            standardError: result.standardError.text,
+            isOutputCut: result.standardOutput.isTruncated || result.standardError.isTruncated
+        )
     }
 }

@@ -16,10 +16,10 @@ extension ReceiptCommandRunner {
         return "\(node.name.text) as \(become.user)"
     }
 
-    static func store(of node: Node, family: String) throws(ReceiptError) -> ReceiptStore {
+    static func store(of node: Node, family: String?) throws(ReceiptError) -> ReceiptStore {
         let become = node.ssh?.become
         return try ReceiptStore(
-            folder: "\(become?.receipts ?? ReceiptStore.defaultFolder)/\(family)",
+            folder: (become?.receipts ?? ReceiptStore.defaultFolder) + (family.map { "/\($0)" } ?? ""),
             // Whoever is become may have no login shell at all; the one that reads the line is the login's.
             access: become == nil ? .loginShell : .direct,
             become: become?.words ?? []
@@ -36,17 +36,7 @@ extension ReceiptCommandRunner {
         guard let status, case .refused(.unsupportedShell) = report.answer else {
             return nil
         }
-        return self.refusalToBecome(status, errors, at: place)
-    }
-
-    /// What was not greeted by whoever should have been become, in the words of what refused; nothing where nobody was to be become.
-    static func refusalToBecome(_ status: Int32, _ errors: [UInt8], at place: Place) -> String? {
-        guard let method = place.store.become.first else {
-            return nil
-        }
-        let said = String(decoding: errors.prefix(500), as: UTF8.self).split(whereSeparator: \.isNewline).last
-        let words = said.map(String.init) ?? "exit status \(status)"
-        return "\(method) did not run it (\(place.name)): \(words); allow it in sudoers without password and terminal"
+        return LoginFailure(status: status, output: [], errors: errors).refusalToBecome(at: place)
     }
 
     static func parts(of act: Act) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
@@ -59,17 +49,5 @@ extension ReceiptCommandRunner {
             return (ReceiptCommand.script(text), own + setting)
         case .request: preconditionFailure("the driver hands requests to a request runner")
         }
-    }
-
-    static func plainScript(_ act: Act, become: [String], greeting: String) throws(ReceiptError) -> RemoteScript {
-        let (words, environment) = self.parts(of: act)
-        return try PlainProgram.script(
-            words,
-            environment: environment,
-            workingDirectory: act.setting.directory,
-            standardInput: act.setting.input.map { Array($0.value.utf8) },
-            become: become,
-            greeting: greeting
-        )
     }
 }

@@ -20,7 +20,7 @@ package protocol SweepBook: Sendable {
 ///       │ list: the host names the runs that have old receipts
 ///       ▼
 ///     book: those that have ended, and long ago ──none──▶ noted
-///       │ sweep: the host removes what of them is done
+///       │ sweep: the host removes what of them is over; list again while there is more
 ///       ▼
 ///     noted
 /// ```
@@ -31,6 +31,8 @@ extension ReceiptCommandRunner {
     package static let sweepPause = Milliseconds(86_400_000)
     /// How many places are spoken to at once.
     private static let sweepLanes = 16
+    /// How many batches one sweep of a place may take; the next run that ends continues it.
+    private static let sweepRounds = 256
     /// How long one word with a host may take.
     private static let sweepPatience = Duration.seconds(10)
 
@@ -80,21 +82,33 @@ extension ReceiptCommandRunner {
         guard now < last || now.elapsed(since: last) >= Self.sweepPause else {
             return 0
         }
+        let before = Instant(milliseconds: now.milliseconds - Milliseconds(ReceiptWrapper.keptFor).count)
         var removed = 0
-        let wrapper = try self.wrapper(at: place, incarnation: incarnation)
-        if case .stored(let stored) = await self.answer(wrapper.list(), wrapper, at: place) {
-            let keptFor = Milliseconds(ReceiptWrapper.keptFor)
-            let before = Instant(milliseconds: now.milliseconds - keptFor.count)
+        // Runs that the host keeps listing, and that must not hide the ones behind them.
+        var staying = 0
+        for _ in 0..<Self.sweepRounds {
+            let lister = try self.wrapper(at: place, incarnation: incarnation)
+            guard case .stored(let stored) = await self.answer(lister.list(skipping: staying), lister, at: place) else {
+                break
+            }
             let ended = try await book.ended(stored.map { RunID($0.text) }, before: before)
+            var count = 0
             if !ended.isEmpty {
                 let wrapper = try self.wrapper(at: place, incarnation: incarnation)
                 let runs = try ended.map { run throws(ReceiptError) in try ReceiptID(run.text) }
-                guard case .swept(let count, _) = await self.answer(wrapper.sweep(runs), wrapper, at: place) else {
-                    return 0
+                guard case .swept(let swept, _) = await self.answer(wrapper.sweep(runs), wrapper, at: place) else {
+                    break
                 }
-                removed = count
+                count = swept
             }
-            try await book.noteSweep(at: place.name, now)
+            removed += count
+            if count < ReceiptWrapper.sweepBatch {
+                guard stored.count == ReceiptWrapper.sweepRuns else {
+                    try await book.noteSweep(at: place.name, now)
+                    break
+                }
+                staying += stored.count - ended.count
+            }
         }
         return removed
     }

@@ -12,7 +12,7 @@ import Synchronization
 /// Sends commands with a receipt on the target, so that each happens at most once and can be asked for afterwards.
 package final class ReceiptCommandRunner: CommandRunner {
     /// From TERM to KILL when a command is stopped.
-    private static let grace = Duration.seconds(5)
+    static let grace = Duration.seconds(5)
     /// How long whoever waits for a command may take to hear of its end from the host, before it is told what the stop heard.
     private static let echo = Duration.seconds(5)
 
@@ -24,6 +24,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         var task: Task<CommandReport, Never>?
         /// What a stop has found out.
         var stopAnswer: CommandReport?
+        var hasReceipt: Bool
     }
 
     struct State {
@@ -131,6 +132,11 @@ package final class ReceiptCommandRunner: CommandRunner {
                 let text = String(decoding: bytes, as: UTF8.self)
                 onOutput(CommandOutput(effect: act.effect, isError: stream == .standardError, text: text))
             }
+            if case .report(let report) = answer, case .refused(let refusal) = report.answer,
+                let result = await self.runWithoutReceipt(act, on: node, after: refusal, onOutput: onOutput)
+            {
+                return result
+            }
             switch answer {
             case .report(let report) where !report.isUndecided: return CommandReport(report)
             case .notSent(let reason): return CommandReport(.notSent(reason: reason))
@@ -139,7 +145,8 @@ package final class ReceiptCommandRunner: CommandRunner {
                 return await self.follow(act, at: place)
             }
         } catch let error as PlaceError {
-            return CommandReport(.notSent(reason: error.message))
+            return await self.runWithoutReceipt(act, on: node, after: error.refusal, onOutput: onOutput)
+                ?? CommandReport(.notSent(reason: error.message))
         } catch {
             return CommandReport(.notSent(reason: "\(error)"))
         }
@@ -184,11 +191,15 @@ package final class ReceiptCommandRunner: CommandRunner {
     package func inquire(_ act: Act, on node: Node?) async -> CommandReport {
         let wasStopped = self.register(act, on: node)
         defer { self.forget(act.effect) }
+        let noReceipt = CommandReport(.inDoubt(reason: "the engine ended while it ran, and it leaves no receipt"))
         guard act.repeating != .never else {
-            return CommandReport(.inDoubt(reason: "the engine ended while it ran, and it leaves no receipt"))
+            return noReceipt
         }
         return await self.wait(for: act) {
             do {
+                guard try await !self.wasSentWithoutReceipt(act) else {
+                    return noReceipt
+                }
                 let place = try self.place(of: node)
                 guard try await self.memory.incarnation(at: place.name) != nil else {
                     // The store of receipts is remembered before anything is started in it, and here none is.
@@ -213,7 +224,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         guard let flight else {
             return
         }
-        guard flight.act.repeating != .never else {
+        guard flight.hasReceipt else {
             flight.task?.cancel()
             return
         }
@@ -285,7 +296,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// - Returns: whether somebody wanted it stopped before it was under way.
     private func register(_ act: Act, on node: Node?) -> Bool {
         self.state.withLock { state in
-            state.flights[act.effect] = Flight(act: act, node: node)
+            state.flights[act.effect] = Flight(act: act, node: node, hasReceipt: act.repeating != .never)
             return state.stoppedEarly.remove(act.effect) != nil
         }
     }
@@ -445,7 +456,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// How much of either end of a stream is kept; between the two stands a line that says so.
-    private static func share(of act: Act) -> Int {
+    static func share(of act: Act) -> Int {
         max(act.outputLimit - CommandReport.gap.utf8.count, 0) / 2
     }
 

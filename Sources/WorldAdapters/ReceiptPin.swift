@@ -87,7 +87,7 @@ extension ReceiptCommandRunner {
         switch await self.speak(wrapper.open(), wrapper, at: place, timeout: self.patience.slack) {
         case .report(let report):
             switch report.answer {
-            case .refused(let refusal): throw PlaceError(message: "\(place.name): \(refusal)")
+            case .refused(let refusal): throw PlaceError(message: "\(place.name): \(refusal)", refusal: refusal)
             case .doubt(let doubt): throw PlaceError(message: "\(place.name): \(doubt)")
             default: return report.store?.incarnation
             }

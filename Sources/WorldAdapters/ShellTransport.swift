@@ -13,6 +13,14 @@ protocol ShellTransport: Sendable {
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
     ) async -> ShellResult
+    /// Runs the program and hands all bytes of both streams to `onOutput`, however many there are.
+    func stream(
+        _ script: RemoteScript,
+        timeout: Duration,
+        onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
+    ) async -> ShellResult
+    /// Whether the transport itself kills the program's session when the timeout passes.
+    var killsOnTimeout: Bool { get }
     /// The same, which sends nothing if there is an objection once the shell is reached.
     func heeding(_ objection: @escaping @Sendable () -> String?) -> Self
 }
@@ -47,10 +55,36 @@ struct SSHTransport: ShellTransport {
         Self(client: self.client, host: self.host, objection: objection)
     }
 
+    var killsOnTimeout: Bool { false }
+
     func run(
         _ script: RemoteScript,
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
+    ) async -> ShellResult {
+        await self.send(script, timeout: timeout, keeping: Self.outputLimit) { chunk in
+            if chunk.stream == .standardOutput {
+                onBytes(chunk.bytes)
+            }
+        }
+    }
+
+    func stream(
+        _ script: RemoteScript,
+        timeout: Duration,
+        onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
+    ) async -> ShellResult {
+        await self.send(script, timeout: timeout, keeping: nil) { chunk in
+            onOutput(chunk.stream == .standardOutput ? .standardOutput : .standardError, chunk.bytes)
+        }
+    }
+
+    /// Without a `limit`, nothing is kept and `onOutput` sees everything.
+    private func send(
+        _ script: RemoteScript,
+        timeout: Duration,
+        keeping limit: Int?,
+        onOutput: @escaping @Sendable (SSHOutputChunk) -> Void
     ) async -> ShellResult {
         do throws(SSHError) {
             let result = try await self.client.run(
@@ -58,12 +92,9 @@ struct SSHTransport: ShellTransport {
                 on: self.host,
                 standardInput: script.standardInput,
                 timeout: timeout,
-                outputLimit: Self.outputLimit,
-                onOutput: { chunk in
-                    if chunk.stream == .standardOutput {
-                        onBytes(chunk.bytes)
-                    }
-                },
+                outputLimit: limit ?? 0,
+                streamsAllOutput: limit == nil,
+                onOutput: onOutput,
                 objection: self.objection
             )
             return .exited(status: result.exitStatus, standardError: result.standardError)

@@ -39,13 +39,17 @@ import Testing
         let batch = 2_000
         for _ in 0..<(Self.count / batch) {
             let values = (0..<batch).map { _ in Self.value(&generator) }
-            let script = try PlainProgram.script(
+            var program = PlainProgram(
                 ["sh", "-c", "printf '%s\\0' \"$@\"; printf '%s\\0' \"$LAST\"; exec cat", "sh"]
                     + values.map { ShellWord(bytes: $0) },
-                environment: [ReceiptCommand.Variable(name: "LAST", value: ShellWord(bytes: values[0]))],
-                standardInput: values[1] + [0] + values[2]
+                timeout: .seconds(600)
             )
-            let output = try Self.run(script, through: shell)
+            program.environment = [ReceiptCommand.Variable(name: "LAST", value: ShellWord(bytes: values[0]))]
+            program.standardInput = values[1] + [0] + values[2]
+            let nonce = "n0ncen0ncen0ncen0nce"
+            var parser = PlainAnswerParser(nonce: nonce, outputLimit: 1 << 20)
+            parser.consume(try Self.run(program.script(nonce: nonce), through: shell), from: .standardOutput)
+            let output = parser.standardOutput.head
             let expected = values + [values[0]]
             #expect(output == Array(expected.map { $0 + [0] }.joined()) + values[1] + [0] + values[2])
         }
@@ -66,7 +70,7 @@ import Testing
         let output = folder.appending(path: "out")
         try Data(script.standardInput).write(to: input)
         let line =
-            "PATH=\(folder.path):/usr/bin:/bin; export PATH; \(script.commandLine) <\(input.path) >\(output.path)"
+            "PATH=\(folder.path):/usr/bin:/bin; export PATH; \(script.commandLine) <\(input.path) >\(output.path) 2>/dev/null"
         let status = system(line)
         #expect(status == 0)
         return Array(try Data(contentsOf: output))

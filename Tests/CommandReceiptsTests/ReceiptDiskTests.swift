@@ -19,6 +19,23 @@ import Testing
         #expect(reason.contains("Not a directory") || reason.contains("File exists"))
     }
 
+    @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
+    func `a disk with room for part of a receipt refuses the command, and leaves no doubt`() throws {
+        let host = try TargetHost()
+        let volume = try Volume(host)
+        let wrapper = try host.wrapper(store: ReceiptStore(folder: volume.path + "/effects"))
+        #expect(try host.send(wrapper.open(), wrapper).answer == .opened)
+        let pages = volume.path + "/two-pages"
+        try Data(count: 8_192).write(to: URL(fileURLWithPath: pages))
+        try volume.fill()
+        try FileManager.default.removeItem(atPath: pages)
+        let answer = try host.start(ReceiptOnceTests.ledger(host, "tight"), wrapper).answer
+        guard case .refused(.storeUnwritable) = answer else {
+            Issue.record("\(answer)")
+            return
+        }
+    }
+
     // Goal: without room for its receipt a command does not run, and one that runs gets its status even so.
     // Method: a file system of one megabyte, filled to the last page.
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed)

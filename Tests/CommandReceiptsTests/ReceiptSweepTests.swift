@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a sweep takes what is done, old and named, and nothing else`(shell: HostShell) throws {
+    func `a sweep takes what is over, old and named, and nothing else`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let names = ["a.old.1", "a.young.1", "a.before.1", "a.cut.1", "b.old.1", "b.old.2", "ab.old.1"]
@@ -48,8 +48,8 @@ import Testing
 
         let (a, ab, b) = (try ReceiptID("a"), try ReceiptID("ab"), try ReceiptID("b"))
         #expect(try host.send(wrapper.list(), wrapper).answer == .stored(runs: [a, ab, b]))
-        #expect(try host.send(wrapper.sweep([a]), wrapper).answer == .swept(removed: 2, kept: 4))
-        let rest = ["a.cut.1", "a.running.1", "a.sealed.1", "a.young.1", "ab.old.1", "b.old.1", "b.old.2"]
+        #expect(try host.send(wrapper.sweep([a]), wrapper).answer == .swept(removed: 3, kept: 3))
+        let rest = ["a.running.1", "a.sealed.1", "a.young.1", "ab.old.1", "b.old.1", "b.old.2"]
         #expect(try self.left(host) == rest)
         #expect(try host.send(wrapper.list(), wrapper).answer == .stored(runs: [ab, b]))
         #expect(try host.send(wrapper.sweep([b, ab]), wrapper).answer == .swept(removed: 3, kept: 0))
@@ -132,6 +132,44 @@ import Testing
         }
         let runs = try (100..<(100 + ReceiptWrapper.sweepRuns)).map { try ReceiptID("r\($0)") }
         #expect(try host.send(wrapper.list(), wrapper).answer == .stored(runs: runs))
+        let rest = try ((100 + ReceiptWrapper.sweepRuns)..<200).map { try ReceiptID("r\($0)") }
+        #expect(try host.send(wrapper.list(skipping: runs.count), wrapper).answer == .stored(runs: rest))
+    }
+
+    @Test(arguments: HostShell.installed)
+    func `old sealed, lost and damaged receipts go too, and their commands still cannot start`(shell: HostShell) throws
+    {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let (sealed, lost) = (try ReceiptID("a.sealed.1"), try ReceiptID("a.lost.1"))
+        _ = try host.ask(sealed, wrapper, sealing: true)
+        let seal = host.file(host.receipt(sealed, "pid"))
+        try "v1 sealed asked before 1 0 .\n".write(toFile: seal, atomically: true, encoding: .utf8)
+        _ = try host.start(ReceiptOnceTests.ledger(host, lost.text), wrapper)
+        try FileManager.default.removeItem(atPath: host.file(host.receipt(lost, "status")))
+        try self.age(host, lost, by: Self.week)
+        try FileManager.default.createDirectory(atPath: "\(host.folder)/a.torn.1", withIntermediateDirectories: false)
+        #expect(try host.send(wrapper.sweep([ReceiptID("a")]), wrapper).answer == .swept(removed: 3, kept: 0))
+        let late = try ReceiptOnceTests.ledger(host, sealed.text)
+        #expect(try host.start(late, wrapper).answer == .refused(.sealed(because: "swept")))
+    }
+
+    @Test(arguments: HostShell.installed)
+    func `the output of a daemon that a command left behind is still cut`(shell: HostShell) throws {
+        let host = try TargetHost(shell)
+        let wrapper = try host.opened()
+        let (go, written) = (try host.fifo("go"), try host.fifo("written"))
+        let daemon = "read x <'\(go)'; head -c 2000000 /dev/zero; echo 1 >'\(written)'; read x <'\(go)'"
+        let command = try host.command("a.daemon.1", ReceiptCommand.script("{ \(daemon); } &"))
+        #expect(try host.start(command, wrapper).answer == ReceiptOnceTests.fine)
+        try go.release()
+        _ = try written.line()
+        let end = ContinuousClock.now + .seconds(60)
+        while host.read(host.receipt(command.id, "out")).utf8.count >= 1_000_000, ContinuousClock.now < end {
+            usleep(50_000)
+        }
+        #expect(host.read(host.receipt(command.id, "out")).utf8.count < 1_000_000)
+        try go.release()
     }
 
     @Test func `where the names cannot be written nothing goes`() throws {

@@ -36,6 +36,27 @@ import Testing
         )
     }
 
+    @Test(arguments: ["::1", "[::1]"])
+    func `an address may be an IPv6 literal, and a user may have a domain`(address: String) {
+        let loaded = Self.node(
+            "{ address: '\(address)', user: 'CORP\\ada', host_key: '\(hostKey)', identity_file: id }"
+        )
+        #expect(loaded.diagnostics == [])
+        #expect(loaded.configuration?.inventory["zk1"]?.ssh?.address == "::1")
+        #expect(loaded.configuration?.inventory["zk1"]?.ssh?.user == #"CORP\ada"#)
+    }
+
+    @Test func `an SSH monitor may opt out of the node's become`() throws {
+        let loaded = Self.node(
+            "{ user: ada, host_key: '\(hostKey)', identity_file: id, become: zookeeper }",
+            rest: "monitoring: { monitors: [{ ssh: { command: [uptime], become: none } }] }\n"
+        )
+        #expect(loaded.diagnostics == [])
+        let node = try #require(loaded.configuration?.inventory["zk1"])
+        #expect(node.ssh?.become?.user == "zookeeper")
+        #expect(node.becoming(node.allMonitors.first?.probe.become).ssh?.become == nil)
+    }
+
     @Test func `the home folder is where the environment says`() {
         let rest = "ssh: { user: selfheal, identity_file: ~/.ssh/id_ed25519 }\n"
         let loaded = Self.node("{ host_key: '\(hostKey)' }", rest: rest, environment: ["HOME": "/home/ada"])

@@ -297,7 +297,7 @@ extension RequestSyntax {
 extension StepSyntax {
     /// The words of what its probes run over SSH.
     var probedCommands: [[TemplateSyntax]] {
-        self.probes.compactMap { if case .ssh(let words) = $0 { words } else { nil } }
+        self.probes.compactMap { if case .ssh(let words, _) = $0 { words } else { nil } }
     }
 
     /// The addresses and paths that it asks for over HTTP.

@@ -228,7 +228,7 @@ struct ProbeCommand: AsyncParsableCommand {
             guard let command = self.command, !command.isEmpty else {
                 throw ValidationError("'ssh' needs --command, as in --command uptime")
             }
-            return .ssh(["sh", "-c", command])
+            return .ssh(command.hasPrefix("#!") ? [command] : ["sh", "-c", command])
         case .monitors: throw ValidationError("'monitors' asks what the configuration says")
         }
     }

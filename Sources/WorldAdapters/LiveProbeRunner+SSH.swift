@@ -1,0 +1,63 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandReceipts
+import ProbeZooKeeper
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Probes that run a command on the node.
+extension LiveProbeRunner {
+    private static let commandOutputLimit = 64 << 10
+
+    /// Runs `words`; a first word that begins with `#!` is a script, and the other words are its arguments.
+    func askSSH(_ words: [String], of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
+        var command = words.map { ShellWord($0) }
+        if let script = words.first, script.hasPrefix("#!") {
+            command = ReceiptCommand.script(script, arguments: Array(command.dropFirst()))
+        }
+        let start = ContinuousClock.now
+        do {
+            let output = try await self.ssh.run(
+                command,
+                on: node,
+                timeout: timeout,
+                outputLimit: Self.commandOutputLimit
+            )
+            return [
+                "answered": .bool(true),
+                "exit_status": .int(Int64(output.exitStatus)),
+                "stdout": .string(String(decoding: output.standardOutput, as: UTF8.self)),
+                "stderr": .string(String(decoding: output.standardError, as: UTF8.self)),
+                "latency": .span(Milliseconds(ContinuousClock.now - start)),
+                "problem": .string(""),
+            ]
+        } catch {
+            return ["problem": .string(error.message)]
+        }
+    }
+
+    func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
+        guard let data = node.dataFolder else {
+            return .unknown("the inventory does not name the data_dir of \(node.name)")
+        }
+        let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logFolder)
+        let command = ReceiptCommand.script(DiskStateScript.text, arguments: arguments.map { ShellWord($0) })
+        do {
+            let output = try await self.ssh.run(
+                command,
+                on: node,
+                timeout: timeout,
+                outputLimit: DiskStateScript.outputLimit
+            )
+            guard output.exitStatus == 0 else {
+                let words = String(decoding: output.standardError.prefix(200), as: UTF8.self)
+                return .unknown("looking at the disk ended with status \(output.exitStatus): \(words)")
+            }
+            return ZooKeeperDiskState(scriptOutput: output.standardOutput)
+        } catch {
+            return .unknown(error.message)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandReceipts
+import Synchronization
+
+/// The result of a command without a receipt.
+struct PlainResult: Sendable {
+    enum Ending: Hashable, Sendable {
+        case exited(status: Int32)
+        /// The local shell was killed by a signal.
+        case signalled
+        /// The timeout passed, and the command's session is confirmed to have ended.
+        case timedOut
+        case stopped
+        /// The command has not run and never will.
+        case notStarted(reason: String)
+        /// The command may have run, or may still be running.
+        case unknown(reason: String)
+    }
+
+    var ending: Ending
+    var standardOutput = ReceiptOutput()
+    var standardError = ReceiptOutput()
+    var session: PlainProgram.Session?
+}
+
+extension ReceiptCommandRunner.Place {
+    /// Runs a command without a receipt, as the place's `become` user.
+    ///
+    /// The host enforces the program's timeout. `slack` is how much longer to wait for its answer. At most `outputLimit` bytes are kept from
+    /// each end of each stream.
+    func run(_ program: PlainProgram, slack: Duration, outputLimit: Int) async -> PlainResult {
+        var program = program
+        var timeout = program.timeout ?? .zero
+        if self.transport.killsOnTimeout {
+            program.timeout = nil
+        } else {
+            timeout += slack
+        }
+        let nonce = Nonce.fresh()
+        let script: RemoteScript
+        do throws(ReceiptError) {
+            script = try program.script(nonce: nonce, become: self.store.become)
+        } catch {
+            return PlainResult(ending: .notStarted(reason: error.message))
+        }
+        let shared = Mutex(PlainAnswerParser(nonce: nonce, outputLimit: outputLimit))
+        let result = await self.transport.stream(script, timeout: timeout) { stream, bytes in
+            shared.withLock { $0.consume(bytes, from: stream) }
+        }
+        var parser = shared.withLock { $0 }
+        parser.finish()
+        return PlainResult(
+            ending: parser.answer.map(self.ending) ?? self.ending(result, parser),
+            standardOutput: parser.standardOutput,
+            standardError: parser.standardError,
+            session: parser.session
+        )
+    }
+
+    private func ending(_ answer: PlainAnswerParser.Answer) -> PlainResult.Ending {
+        switch answer {
+        case .exited(let status): .exited(status: status)
+        case .timedOut(isGone: true): .timedOut
+        case .timedOut(isGone: false): .unknown(reason: "\(ReceiptDoubt.notConfirmedGone)")
+        case .noWorkingDirectory(let text): .notStarted(reason: "\(ReceiptRefusal.noWorkingDirectory(text))")
+        case .previousIsAlive:
+            .notStarted(reason: "the previous probe on \(self.name) timed out and could not be killed yet")
+        }
+    }
+
+    /// The ending of a command for which the host sent no verdict.
+    private func ending(_ result: ShellResult, _ parser: PlainAnswerParser) -> PlainResult.Ending {
+        switch result {
+        case .notSent(let reason): return .notStarted(reason: reason)
+        case .broken(let reason): return .unknown(reason: reason)
+        case .ended(.timeIsUp): return .timedOut
+        case .ended(.cancelled): return .stopped
+        case .exited(let status, _) where !parser.hasStarted:
+            let failure = LoginFailure(status: status, output: parser.loginOutput, errors: parser.loginErrors)
+            return .notStarted(reason: failure.refusalToBecome(at: self) ?? "\(self.name): \(failure.description)")
+        case .exited(let status, _):
+            guard self.transport.killsOnTimeout else {
+                return .unknown(reason: "\(ReceiptDoubt.endNotRecorded)")
+            }
+            return status.map { .exited(status: $0) } ?? .signalled
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandReceipts
+import RunPlan
+import RunVocabulary
+import SSHClient
+import Synchronization
+
+/// Runs the commands of probes on nodes, the same way as `repeat: never` commands.
+///
+/// The host kills a probe that times out. A process that cannot be killed, such as one blocked on a dead disk, keeps the same probe from
+/// starting again, so hung probes do not pile up.
+final class SSHProbeRunner: Sendable {
+    /// A command that ran to its end.
+    struct Output {
+        let exitStatus: Int32
+        let standardOutput: [UInt8]
+        let standardError: [UInt8]
+    }
+
+    struct Problem: Error {
+        let message: String
+    }
+
+    private struct Key: Hashable {
+        let place: String
+        let words: [ShellWord]
+    }
+
+    private struct Unfinished {
+        let session: PlainProgram.Session
+        let lastUsed = ContinuousClock.now
+    }
+
+    /// How long an unfinished session is remembered after the last attempt; the host may reuse its process id later.
+    private static let memory = Duration.seconds(3_600)
+    private static let unfinishedLimit = 10_000
+
+    private let client: SSHClient
+    private let unfinished = Mutex<[Key: Unfinished]>([:])
+
+    init(client: SSHClient) {
+        self.client = client
+    }
+
+    /// Runs `words` as the node's `become` user, and keeps the first `outputLimit` bytes of each stream.
+    func run(
+        _ words: [ShellWord],
+        on node: Node,
+        timeout: Milliseconds,
+        outputLimit: Int
+    ) async throws(Problem) -> Output {
+        let place: ReceiptCommandRunner.Place
+        do {
+            place = try ReceiptCommandRunner.Place(of: node, family: nil, through: self.client)
+        } catch {
+            throw Problem(message: error.message)
+        }
+        let key = Key(place: place.name, words: words)
+        var program = PlainProgram(words, timeout: timeout.duration)
+        program.killsLeftovers = true
+        program.previous = self.unfinished.withLock { sessions in
+            sessions[key].flatMap { ContinuousClock.now - $0.lastUsed < Self.memory ? $0.session : nil }
+        }
+        let result = await place.run(program, slack: .zero, outputLimit: outputLimit)
+        let timedOut = "the command on \(node.name) did not end within \(timeout)"
+        switch result.ending {
+        case .exited(let status):
+            self.remember(nil, for: key)
+            return Output(
+                exitStatus: status,
+                standardOutput: Array(result.standardOutput.head.prefix(outputLimit)),
+                standardError: Array(result.standardError.head.prefix(outputLimit))
+            )
+        case .timedOut, .stopped, .signalled:
+            self.remember(nil, for: key)
+            throw Problem(message: timedOut)
+        case .notStarted(let reason), .unknown(let reason):
+            self.remember(result.session ?? program.previous, for: key)
+            throw Problem(message: reason)
+        }
+    }
+
+    private func remember(_ session: PlainProgram.Session?, for key: Key) {
+        self.unfinished.withLock { sessions in
+            if sessions.count >= Self.unfinishedLimit {
+                sessions.removeAll()
+            }
+            sessions[key] = session.map { Unfinished(session: $0) }
+        }
+    }
+}
