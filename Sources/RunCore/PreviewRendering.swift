@@ -43,7 +43,7 @@ struct PreviewRendering {
     }
 
     func probeCommand(of action: PlanAction) -> [String]? {
-        guard case .ssh(let words)? = action.probe else {
+        guard case .ssh(let words, _)? = action.probe else {
             return nil
         }
         return words.map { self.text(of: $0, on: nil) }

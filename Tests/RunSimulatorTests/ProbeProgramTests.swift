@@ -274,6 +274,6 @@ extension ProbeProgramTests.Case {
 
 extension ProbeSpecification {
     fileprivate var sshWords: [Template]? {
-        if case .ssh(let words) = self { words } else { nil }
+        if case .ssh(let words, _) = self { words } else { nil }
     }
 }
