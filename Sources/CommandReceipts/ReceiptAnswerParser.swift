@@ -69,10 +69,15 @@ package struct ReceiptAnswerParser: Sendable {
             self.obey(String(decoding: self.pending[line..<end], as: UTF8.self), &events)
             start = end + 1
         }
+        guard self.answer == nil else {
+            // Anything after the answer was printed by the login.
+            self.pending = []
+            return events
+        }
         // What is left may end with the beginning of a mark.
-        let kept = self.answer == nil ? max(start, self.pending.count - self.mark.count + 1) : self.pending.count
-        self.deliver(self.pending[start..<max(start, kept)], to: &events)
-        self.pending.removeFirst(max(start, kept))
+        let kept = max(start, self.pending.count - self.mark.count + 1)
+        self.deliver(self.pending[start..<kept], to: &events)
+        self.pending.removeFirst(kept)
         return events
     }
 

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 /// Renders commands before a run exists.
@@ -117,7 +117,7 @@ extension CELValue {
 
 extension PlanAction {
     /// The probe of a `probe` or `wait` step, or of the `verify` of a command.
-    var probe: ProbeSpecification? {
+    package var probe: ProbeSpecification? {
         switch self {
         case .probe(let action): action.probe
         case .wait(let action): action.probe

@@ -63,6 +63,7 @@ final class SSHProbeRunner: Sendable {
         program.previous = self.unfinished.withLock { sessions in
             sessions[key].flatMap { ContinuousClock.now - $0.lastUsed < Self.memory ? $0.session : nil }
         }
+        let deadline = ContinuousClock.now + timeout.duration
         let result = await place.run(program, slack: .zero, outputLimit: outputLimit)
         let timedOut = "the command on \(node.name) did not end within \(timeout)"
         switch result.ending {
@@ -78,7 +79,8 @@ final class SSHProbeRunner: Sendable {
             throw Problem(message: timedOut)
         case .notStarted(let reason), .unknown(let reason):
             self.remember(result.session ?? program.previous, for: key)
-            throw Problem(message: reason)
+            let isLate = result.session != nil && ContinuousClock.now >= deadline
+            throw Problem(message: isLate ? "\(timedOut); the host kills it" : reason)
         }
     }
 

@@ -39,6 +39,13 @@ import Testing
         #expect(result.loginOutput == Array("noise".utf8))
     }
 
+    @Test func `what a login prints after a receipt's answer is not output`() {
+        var parser = ReceiptAnswerParser(nonce: Self.nonce)
+        let marks = ["hello 1\n", "out\nmine", "answer done 0 exited\ngoodbye\n"]
+        _ = parser.consume(marks.flatMap { Array("\n\(Self.nonce) \($0)".utf8) })
+        #expect(self.text(parser.finish(exitStatus: 0).standardOutput) == "mine")
+    }
+
     @Test func `both ends of long output are kept`() throws {
         let result = try self.run(self.program("seq 2000"), on: TargetHost())
         #expect(result.standardOutput.isTruncated)

@@ -207,7 +207,10 @@ extension PlanPreview.Step {
             lines += body.split(separator: "\n", omittingEmptySubsequences: false).map { "        | \($0)" }
         }
         if let words = self.probeCommand {
-            lines.append("\(self.state.action.acting == nil ? "probe " : "verify")  ssh: \(ShellWords.join(words))")
+            let verb = self.state.action.acting == nil ? "probe " : "verify"
+            let user =
+                if case .user(let become)? = self.state.action.probe?.become { " (as user \(become.user))" } else { "" }
+            lines.append("\(verb)  ssh: \(ShellWords.join(words))\(user)")
         }
         if case .run(let action) = self.state.action, (self.targets?.most ?? 0) > 1 {
             let alone = self.state.require == nil || action.batch.size == .number(1)

@@ -105,6 +105,11 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(help: "ssh: a command that only reads; a shell on the host reads it.")
     var command: String?
 
+    @Option(
+        help: "ssh, disk_epoch: the user that runs it, or 'none' for the login user. Defaults to the node's 'become'."
+    )
+    var become: String?
+
     @Option(parsing: .unconditional, help: "The time limit for each node: a duration such as 30s, or seconds.")
     var timeout = TimeoutArgument(argument: "10s")
 
@@ -148,7 +153,8 @@ struct ProbeCommand: AsyncParsableCommand {
         )
         let reports: [ProbeReport]
         if let question {
-            let order = ProbeOrder(question: question, targets: nodes, timeout: timeout)
+            var order = ProbeOrder(question: question, targets: nodes, timeout: timeout)
+            order.become = self.become.map { $0 == "none" ? BecomeChoice.none : .user(Become(user: $0)) }
             reports = await runner.probe(order, in: inventory)
         } else {
             reports = await self.looks(at: nodes, by: runner, in: inventory)
