@@ -39,12 +39,10 @@ extension ShellText {
                 h_clock
             done
         }
-        # The second duration is for a sleep that rejects fractions.
+        # The second duration is for a sleep that rejects fractions. It runs in the foreground: dash's `wait` hangs if SIGCHLD is blocked.
         h_time() {
             for h_seconds in $h_sleeps; do
-                sleep "$h_seconds" >/dev/null &
-                echo "timer $!"
-                wait "$!" && { echo timeout; return; }
+                sh -c 'echo "timer $$"; exec sleep "$1" >/dev/null' selfheal "$h_seconds" && { echo timeout; return; }
                 [ $? -gt 128 ] && return
             done
         }
