@@ -54,7 +54,7 @@ extension PlanState {
         case .pause(let length): expressions.append(length)
         case .approve, .notify, .parallel, .set, .finish: break
         }
-        if case .ssh(let words) = self.action.sshProbe {
+        if case .ssh(let words, _) = self.action.sshProbe {
             templates += words
         }
         return expressions.compactMap { $0?.cel } + templates.flatMap(\.cel.interpolations).map(\.expression)

@@ -56,7 +56,13 @@ extension LiveProbeRunner {
             if case .kafka(let ask) = question {
                 await self.askKafka(ask, of: node, in: inventory, timeout)
             } else {
-                await self.ask(question, revealing: self.secrets.unlimited, of: node.becoming(monitor.probe.become), in: inventory, timeout)
+                await self.ask(
+                    question,
+                    revealing: self.secrets.unlimited,
+                    of: node.becoming(monitor.probe.become),
+                    in: inventory,
+                    timeout
+                )
             }
         let judged = self.judge(facts, by: monitor, about: node, asking: question)
         return await self.seenByOthers(judged, of: node, asking: question, in: inventory, timeout)
