@@ -447,6 +447,7 @@ finally:
         fi
         "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
           --entity-type topics --entity-name "$TOPIC" --alter "$@"
+        rm -rf "$HOME/.selfheal/retention-$RUN" || true
       env:
         RUN: ${{ run.id }}
         BIN: ${{ settings.kafka_bin }}
