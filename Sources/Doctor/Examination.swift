@@ -128,8 +128,8 @@ package struct Examination: Hashable, Sendable {
     package var channels: [ChannelFacts]
     /// The check of the cluster id in ZooKeeper; `nil` without ZooKeeper members.
     package var clusterID: Finding?
-    /// The problems of the watched runbooks with this configuration.
-    package var runbooks: [Finding] = []
+    /// The missing credentials, and the problems of the watched runbooks with this configuration.
+    package var prerequisites: [Finding] = []
 
     package init(
         libraries: [LibraryFinding],
@@ -150,7 +150,7 @@ package struct Examination: Hashable, Sendable {
         let all =
             self.libraries.map(\.finding) + self.hosts.flatMap(\.findings) + (self.store?.findings ?? [])
             + self.channels.map(\.finding)
-        return (all + [self.clusterID].compactMap { $0 } + self.runbooks).filter { $0.grade != .fine }
+        return (all + [self.clusterID].compactMap { $0 } + self.prerequisites).filter { $0.grade != .fine }
     }
 
     package var problems: [Finding] { self.findings.filter { $0.grade == .wrong } }

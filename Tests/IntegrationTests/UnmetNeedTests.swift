@@ -71,6 +71,17 @@ import Testing
         )
     }
 
+    @Test func `doctor finds an endpoint's missing token and CA file`() async throws {
+        let endpoint = "{ url: 'https://127.0.0.1:9', token: '${SELFHEAL_TEST_UNSET}', ca_file: /nonexistent/ca.pem }"
+        let project = try Project(["selfheal.yaml": "\(Self.web)\nendpoints: [\(endpoint)]"])
+        let doctor = try await project.run("doctor", "--format", "json")
+        #expect(doctor.status == 1, "\(doctor)")
+        #expect(
+            doctor.output.contains("SELFHEAL_TEST_UNSET") && doctor.output.contains("/nonexistent/ca.pem"),
+            "\(doctor)"
+        )
+    }
+
     @Test func `a trigger on a node without a monitor is reported by every check`() async throws {
         let project = try Project([
             "selfheal.yaml": "\(Self.web)\n\(Self.people)\nwatch: { runbooks: [it.yaml], ask: { from: ['role:sre'] } }",

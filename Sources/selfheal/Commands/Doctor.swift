@@ -73,7 +73,9 @@ struct DoctorCommand: AsyncParsableCommand {
             channels: await complete + others,
             clusterID: await clusterID
         )
-        examination.runbooks = ServiceFiles.findings(ofWatching: configuration, incomplete)
+        examination.prerequisites =
+            CredentialCheck.findings(in: configuration.inventory)
+            + ServiceFiles.findings(ofWatching: configuration, incomplete)
         return examination
     }
 
