@@ -102,11 +102,16 @@ extension NodeMonitor {
         let target = NodeValue.unobserved(node)
         let type = ResultTypes.result(of: self.probe)
         let result = NodeValue.result(type, of: node.name, target, .facts(facts))
-        switch Self.evaluate(healthy.cel, ["result": result, "target": target]) {
+        let variables = ["result": result, "target": target]
+        switch Self.evaluate(healthy.cel, variables) {
         case .bool(true): facts["serving"] = .bool(true)
         case .bool(false):
             facts["serving"] = .bool(false)
-            facts["problem"] = .string("'\(healthy.text)' does not hold\(self.evidence(in: facts))")
+            let first = healthy.cel.falseClauses(CELActivation(variables), hostFunctions: HostFunctions.table, limit: 1)
+                .first
+            // Of alternatives, one false clause would not explain the result.
+            let clause = healthy.text.contains("||") ? nil : first?.text
+            facts["problem"] = .string("'\(clause ?? healthy.text)' does not hold\(self.evidence(in: facts))")
         case let value where facts["problem"].isNone:
             let why = value.uncertainty.map { "\($0)" } ?? "it is no condition"
             facts["problem"] = .string("whether '\(healthy.text)' holds cannot be told: \(why)")

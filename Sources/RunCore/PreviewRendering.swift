@@ -87,12 +87,13 @@ struct PreviewRendering {
 
     private func text(of template: Template, on target: NodeName?) -> String {
         let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: self.context)] } ?? [:]
-        return template.cel.parts.map { part in
+        return template.cel.parts.reduce(into: "") { text, part in
             switch part {
-            case .literal(let literal): literal
-            case .expression(let interpolation): self.text(of: interpolation.expression, with: extra)
+            case .literal(let literal): text += literal
+            case .expression(let interpolation):
+                text += WebURL.inserting(self.text(of: interpolation.expression, with: extra), after: text)
             }
-        }.joined()
+        }
     }
 
     private func text(of expression: CELExpression, with extra: NamedValues) -> String {

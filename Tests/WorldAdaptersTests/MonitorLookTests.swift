@@ -130,7 +130,7 @@ import Testing
             let old = NodeMonitor(probe: probe, healthy: rule)
             let facts = try await Self.observe(node, by: [old], trusting: certificate)
             #expect(facts["serving"] == .bool(false), "\(facts)")
-            let reason = "'\(rule.text)' does not hold (trusted is true, days_left is 39)"
+            let reason = "'result.days_left > 60' does not hold (trusted is true, days_left is 39)"
             #expect(facts["problem"] == .string(reason))
         }
     }
