@@ -137,6 +137,9 @@ struct CoverageGaps {
         if problem.contains("has no port") || problem.contains("has no monitor") {
             return "add the port or the monitor to the node in the configuration"
         }
+        if problem.contains("not in the inventory") {
+            return "check the node names in the runbook, in '--param' and in the configuration"
+        }
         if !words.isDisjoint(with: ["labels", "rack"]) {
             return self.isConfigured
                 ? "'\(state.step)' reads labels or racks; check that the configuration gives them to its nodes"

@@ -34,7 +34,7 @@ struct Vacuity {
     func bypasses(of property: Property) -> [(part: StaticPaths.Part, reason: String)] {
         self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
             var found: [(part: StaticPaths.Part, reason: String)] = []
-            if self.rests(property, on: state), self.exploration.decisions.isNeverSkipped(state) {
+            if self.exploration.decisions.isNeverSkipped(state), self.skipping(state, mayBreak: property) {
                 found.append((.skip(id), "'\(state.step)' has a 'when', and was skipped on no path that was tried"))
             }
             for (next, how) in self.exploration.decisions.untakenBranches(of: state)
@@ -42,6 +42,24 @@ struct Vacuity {
                 found.append((.branch(id, next), "'\(state.step)' was left \(how) on no path that was tried"))
             }
             return found
+        }
+    }
+
+    /// Whether the step is a safeguard, or contains one for a step outside it.
+    private func skipping(_ state: PlanState, mayBreak property: Property) -> Bool {
+        self.rests(property, on: state)
+            || self.plan.holds(in: state) { self.rests(property, on: $0) }
+                && self.isJudged(property, outside: [state])
+    }
+
+    /// Whether the property is judged at a step that is neither one of these nor nested with one of them.
+    private func isJudged(_ property: Property, outside states: [PlanState]) -> Bool {
+        self.plan.states.contains { _, other in
+            self.isJudged(property, at: other)
+                && !states.contains { state in
+                    self.plan.holds(in: state) { $0.step == other.step }
+                        || self.plan.holds(in: other) { $0.step == state.step }
+                }
         }
     }
 
@@ -61,8 +79,14 @@ struct Vacuity {
             }
             return found
         }
-        return (!guards.isEmpty || isTold && choice.region == Plan.main) && unguarded(from: 0).contains(choice.index)
-            && unguarded(from: next).contains { self.isJudged(property, at: states[$0]) }
+        guard !guards.isEmpty || isTold && choice.region == Plan.main, unguarded(from: 0).contains(choice.index) else {
+            return false
+        }
+        let ahead = unguarded(from: next).map { states[$0] }
+        // The safeguard of a nested list may protect a step that follows the list.
+        let leavesList = !isTold && choice.region != Plan.main && ahead.contains(where: \.endsListSuccessfully)
+        return ahead.contains { self.isJudged(property, at: $0) }
+            || leavesList && self.isJudged(property, outside: states)
     }
 
     private func isJudged(_ property: Property, at state: PlanState) -> Bool {
@@ -139,6 +163,13 @@ struct Vacuity {
 }
 
 extension PlanState {
+    fileprivate var endsListSuccessfully: Bool {
+        guard case .finish(let outcome, _) = self.action else {
+            return self.routes.succeeded == .end
+        }
+        return outcome == .succeeded || outcome == .notNeeded
+    }
+
     fileprivate var tellsPeople: Bool {
         if case .notify(let action) = self.action { !action.channels.isEmpty } else { false }
     }

@@ -39,8 +39,11 @@ import Testing
         "cascade_failure": [Spared(property: "'look_again' before 'start_broker'", instead: success)],
         // 'is_it_whole' wants one leader among the results, and 'roll' goes through them: of none, no member is restarted.
         "rolling_restart_zookeeper": [Spared(property: "'look' before 'restart_member'", instead: success)],
-        // 'start_brokers' goes through what 'has_it_room' found closed: of none, nothing is started, and 'all_replicas' is waited for.
-        "broker_disk_full": [Spared(property: "'has_it_room' before 'start_broker'")],
+        // 'down_or_not' cannot be decided without the probe, so the run escalates and neither starts nor restarts a broker.
+        "broker_disk_full": [
+            Spared(property: "'has_it_room' before 'start_broker'", instead: success),
+            Spared(property: "'has_it_room' before 'restart_broker'", instead: success),
+        ],
         // 'which_are_missed' says who is down. Without it no broker is, so none is started and nothing is healed.
         "under_replicated_partitions": [
             Spared(property: "'which_are_missed' before 'restart_broker'", instead: success),

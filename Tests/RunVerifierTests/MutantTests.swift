@@ -200,9 +200,8 @@ import Testing
 
     /// The clusters for the largest proofs; `make torture` proves them with the default sizes.
     private static let smallClusters: [String: [String: Int]] = [
-        cascade: ["ensemble": 1, "controllers": 1], roll: ["ensemble": 1, "controllers": 1],
-        missed: ["ensemble": 1, "controllers": 1], disk: ["ensemble": 1, "controllers": 1, "brokers": 2],
-        zookeeper: ["brokers": 1], controllers: ["brokers": 1],
+        roll: ["ensemble": 1, "controllers": 1], missed: ["ensemble": 1, "controllers": 1],
+        disk: ["ensemble": 1, "controllers": 1, "brokers": 2],
     ]
 
     @Test(arguments: [

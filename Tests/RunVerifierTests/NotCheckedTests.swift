@@ -139,6 +139,22 @@ import Testing
         #expect(try Prover().report(on: plan).violated == [Self.approved])
     }
 
+    @Test(arguments: [
+        (", when: 'size(db) < 3'", "{ \(ask) }"),
+        (
+            "",
+            "{ id: which, choose: [{ when: 'size(db) > 2', next: over }, { otherwise: ask }, { if_unknown: ask }] }, "
+                + "{ \(ask) }, { id: over, finish: { outcome: succeeded } }"
+        ),
+    ])
+    func `an untried path around the approval of a called runbook is not checked`(when: String, steps: String) throws {
+        let inner = "runbook: inner\ntargets: { db: { role: db } }\nsteps: [\(steps)]\n"
+        let outer = Self.runbook(["id: sub, call: { runbook: inner }\(when)", Self.promote])
+        let plan = try PlanFixture.binding(outer, calling: ["inner.yaml": inner]).plan
+        #expect(try Prover().report(on: plan).notChecked.contains(Self.approved))
+        #expect(try Prover(nodes: ["db": 3]).report(on: plan).violated.contains(Self.approved))
+    }
+
     @Test func `an incomplete search proves no time limit`() throws {
         var prover = Prover(faults: 1)
         prover.assumptions.stateLimit = 2

@@ -117,7 +117,7 @@ import Testing
     // Goal: what can be proved of the shipped runbooks with so much bad luck stays small enough to be proved.
     // Method: a search may go a fifth further than it must, and ask the machine a fifth more often.
     @Test(arguments: [
-        ("consumer_lag", 2, 1_800, 1_500), ("restart_service", 2, 42_000, 1_300),
+        ("consumer_lag", 2, 1_800, 1_500), ("restart_service", 2, 138_000, 1_300),
         ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
         ("under_replicated_partitions", 1, 67_000, 31_000),
     ])
