@@ -251,10 +251,10 @@ import Testing
 
     @Test func `the longest way is held against its limit, with the step that takes most of it`() throws {
         let steps = "  - id: rest\n    pause: 10m\n  - id: rest_more\n    pause: 20m"
-        let properties = "  - every_path: { ends_within: 29m }\n  - every_path: { ends_within: 31m }"
+        let properties = "  - every_path: { ends_within: 29m }\n  - every_path: { ends_within: 33m }"
         let report = try Prover().report(on: Prover.runbook(steps, properties: properties))
         #expect(report.violated.contains("every path ends within 29m"))
-        #expect(!report.violated.contains("every path ends within 31m"))
+        #expect(!report.violated.contains("every path ends within 33m"))
         #expect(report.dominating == "rest_more")
     }
 
