@@ -137,7 +137,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"cron: "30 ❶24❶ * * sun""#, UInt16(127)), ("cron: 5 4 * * mon,❶funday❶", 127), ("cron: ❶'@daily'❶", 127),
+        (#"cron: "30 ❶24❶ * * sun""#, UInt16(127)), ("cron: 5 4 * * mon,❶funday❶", 127), ("cron: ❶'@reboot'❶", 127),
         ("cron: 0 3 ❶30 feb❶ *", 127), ("cron: 0 3 * * *\n    ❶for❶: 5s", 126),
         ("cron: 0 3 * * *\n    ❶labels❶: {}", 126),
         ("condition: 1 > 0\n    ❶timezone❶: UTC", 126), ("alert: Down\n    ❶catch_up❶: once", 126),
