@@ -41,7 +41,11 @@ struct CronLine {
 
     init(_ text: String) throws(CronSchedule.Mistake) {
         let whole = CronWord(text: text, place: 0..<text.utf8.count)
-        var words = whole.split(at: " \t\n").filter { !$0.text.isEmpty }
+        // EventBridge wraps its fields in `cron(…)`.
+        let isWrapped = text.hasPrefix("cron(") && text.hasSuffix(")")
+        let inner =
+            isWrapped ? CronWord(text: String(text.dropFirst(5).dropLast()), place: 5..<text.utf8.count - 1) : whole
+        var words = inner.split(at: " \t\n").filter { !$0.text.isEmpty }
         let prefix = words.first?.split(at: "=").map(\.text) ?? []
         let hasZone = prefix.count == 2 && ["CRON_TZ", "TZ"].contains(prefix[0])
         self.timezone = hasZone ? prefix[1] : nil

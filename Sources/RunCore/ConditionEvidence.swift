@@ -8,13 +8,11 @@ import RunVocabulary
 ///
 /// Runs of the first release keep the text, because their approval digests may cover it.
 extension RunContext {
-    /// A condition of up to this many characters is quoted.
-    private static let quoteLimit = 60
     /// The number of targets whose values are shown.
     private static let targetLimit = 6
 
     private func prefersValues(to condition: Expression) -> Bool {
-        condition.text.utf8.count > Self.quoteLimit && self.binding.digestVersion != nil
+        condition.text.utf8.count > FalseClauses.quoteLimit && self.binding.digestVersion != nil
     }
 
     /// The facts that a wait's condition read in its last probe; `nil` if the condition should be quoted instead.

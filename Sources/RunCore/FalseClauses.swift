@@ -7,6 +7,8 @@ import RunVocabulary
 
 /// Describes why a condition is false: `'r.cluster_id == cluster.id' does not hold for zk1 (r.cluster_id is "a", cluster.id is "b")`.
 struct FalseClauses {
+    /// A condition of up to this many bytes is quoted whole.
+    static let quoteLimit = 60
     private static let clauseLimit = 3
     /// The number of nodes or elements that are shown for one clause.
     private static let elementLimit = 3
@@ -31,11 +33,15 @@ struct FalseClauses {
     }
 
     /// The description, or `nil` if no clause was false.
-    var text: String? {
+    ///
+    /// A short condition is quoted whole before its clauses, because tests of runbooks match on that text.
+    func text(of condition: Expression) -> String? {
         var clauses: [String] = []
         for entry in self.found where !clauses.contains(entry.clause.text) {
             clauses.append(entry.clause.text)
         }
+        let quotesWhole = condition.text.utf8.count <= Self.quoteLimit && clauses != [condition.text]
+        let verb = quotesWhole ? "is false" : "does not hold"
         let lines = clauses.prefix(Self.clauseLimit).map { clause in
             var cases: [String] = []
             for entry in self.found where entry.clause.text == clause {
@@ -45,9 +51,10 @@ struct FalseClauses {
             let more = cases.count > Self.elementLimit ? " and more" : ""
             let list = cases.prefix(Self.elementLimit).joined(separator: ", ") + more
             let link = list.isEmpty ? "" : list.hasPrefix("(") ? " " : " for "
-            return "'\(Self.cut(clause, to: Self.clauseLength))' does not hold\(link)\(list)"
+            return "'\(Self.cut(clause, to: Self.clauseLength))' \(verb)\(link)\(list)"
         }
-        return lines.isEmpty ? nil : lines.joined(separator: "; ")
+        let whole = quotesWhole ? "'\(condition.text)' does not hold: " : ""
+        return lines.isEmpty ? nil : whole + lines.joined(separator: "; ")
     }
 
     private static func describe(_ clause: CELFalseClause, about subject: CELValue?) -> String {
@@ -87,7 +94,7 @@ extension RunContext {
         if self.binding.digestVersion != nil {
             clauses.add(of: condition.cel, self.variables(of: condition.cel, with: extra))
         }
-        return clauses.text ?? "'\(condition.text)' does not hold"
+        return clauses.text(of: condition) ?? "'\(condition.text)' does not hold"
     }
 
     /// The same for a wait, whose condition may be about each result; `nil` if no clause is false.
@@ -101,6 +108,6 @@ extension RunContext {
             variables["result"] = result
             clauses.add(of: until.cel, variables, about: result)
         }
-        return clauses.text
+        return clauses.text(of: until)
     }
 }

@@ -144,7 +144,9 @@ struct SecretFinder {
         self.origins.compactMap { _, host in
             let end = self.end(from: host.upperBound, before: " \t\n\"'")
             let url = self.text(host.lowerBound..<end).lowercased()
-            let isWebhook = ["hooks.", "hooks/", "webhook.", "webhook/"].contains { url.contains($0) }
+            let isWebhook = ["hooks.", "hooks/", "webhook.", "webhook/", "api.telegram.org/bot"].contains {
+                url.contains($0)
+            }
             return isWebhook ? (host.upperBound..<end).dropFirst() : nil
         }
     }

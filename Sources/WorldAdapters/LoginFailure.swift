@@ -21,7 +21,9 @@ struct LoginFailure {
         }
         let lines = String(decoding: self.errors.suffix(Self.errorBytes), as: UTF8.self)
             .split(whereSeparator: \.isNewline)
-        guard let words = lines.last(where: { $0.hasPrefix("\(method):") }) ?? lines.last else {
+        // sudo reports the cause, and then that its plugin failed.
+        let own = lines.filter { $0.hasPrefix("\(method):") }
+        guard let words = own.last(where: { !$0.contains("error initializing") }) ?? lines.last else {
             return self.output.isEmpty ? Self.refusal(by: method, at: place, "exit status \(status)") : nil
         }
         return Self.refusal(by: method, at: place, Self.printable(words))

@@ -62,7 +62,7 @@ import Testing
         ("0 22-1 * * *", "0 22,23,0,1 * * *"), ("0 0 * * fri-mon", "0 0 * * 5,6,0,1"),
         ("0 0 1 nov-feb *", "0 0 1 11,12,1,2 *"), ("0 30 3 * * sun", "30 3 * * 0"),
         ("0 0/30 12 ? * MON-FRI *", "0,30 12 * * 1-5"), ("15 10 ? * TUE *", "15 10 * * 2"),
-        ("0 12 * * ? *", "0 12 * * *"),
+        ("cron(0 12 * * ? *)", "0 12 * * *"),
     ])
     func `a schedule from another scheduler fires like its five fields`(text: String, plain: String) throws {
         let (schedule, reference) = (try CronSchedule(text), try CronSchedule(plain))

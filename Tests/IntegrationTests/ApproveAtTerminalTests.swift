@@ -14,10 +14,15 @@ extension IntegrationTests {
                 cluster: { name: demo, nodes: [{ name: web1, host: 127.0.0.1 }] }
                 people: [{ name: ann, unix_user: \(NSUserName()), roles: [sre] }]
                 security: { requester_may_approve: true }
+                settings: { api_token: "${ONLY_FOR_THE_ENGINE}" }
+                notifications: { channels: { chat: { kind: webhook, url: "http://127.0.0.1:9/${ONLY_FOR_THE_ENGINE}" } } }
                 """,
                 "it.yaml": "runbook: it\nsteps: [{ id: one, \(gate) }, { id: two, \(gate) }, { id: three, \(gate) }]",
             ])
-            let engine = try Running(project.arguments(["run", "it.yaml"]))
+            let engine = try Running(
+                project.arguments(["run", "it.yaml"]),
+                environment: ["ONLY_FOR_THE_ENGINE": "made-up"]
+            )
             defer { engine.signal(SIGKILL) }
             func hint(for step: String) async throws -> (run: String, digest: String) {
                 try await engine.says("\(step) --digest ")

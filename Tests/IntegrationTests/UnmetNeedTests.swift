@@ -11,6 +11,12 @@ import Testing
         people: [{ name: ann, unix_user: ann, roles: [sre] }, { name: bob, unix_user: bob, roles: [sre] }]
         notifications: { channels: { oncall: { kind: console } } }
         """
+    private static let triggered = """
+        runbook: it
+        targets: { web: { role: web } }
+        triggers: [{ condition: "web.exists(n, n.health == 'down')" }]
+        steps: [{ id: tell, notify: { channels: [oncall], message: down } }]
+        """
     private static let ssh = "ssh: { user: ops, identity_file: id, known_hosts: known_hosts }"
 
     private func needs(_ project: Project, _ runbook: String) async throws -> [String] {
@@ -82,15 +88,24 @@ import Testing
         )
     }
 
+    @Test func `doctor finds a monitor that cannot determine health`() async throws {
+        let project = try Project([
+            "selfheal.yaml": """
+            \(Self.web)
+            \(Self.people)
+            monitoring: { monitors: [{ prometheus: { url: "http://127.0.0.1:9", query: up }, healthy: result.value == 1.0 }] }
+            watch: { runbooks: [it.yaml], ask: { from: ['role:sre'] } }
+            """,
+            "it.yaml": Self.triggered,
+        ])
+        let doctor = try await project.run("doctor", "--format", "json")
+        #expect(doctor.status == 1 && doctor.output.contains("cannot determine its health"), "\(doctor)")
+    }
+
     @Test func `a trigger on a node without a monitor is reported by every check`() async throws {
         let project = try Project([
             "selfheal.yaml": "\(Self.web)\n\(Self.people)\nwatch: { runbooks: [it.yaml], ask: { from: ['role:sre'] } }",
-            "it.yaml": """
-            runbook: it
-            targets: { web: { role: web } }
-            triggers: [{ condition: "web.exists(n, n.health == 'down')" }]
-            steps: [{ id: tell, notify: { channels: [oncall], message: down } }]
-            """,
+            "it.yaml": Self.triggered,
         ])
         let check = try await project.run("config", "check", "--strict")
         #expect(check.status == 1 && check.output.contains("RB0592"), "\(check)")

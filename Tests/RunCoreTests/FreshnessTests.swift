@@ -18,7 +18,9 @@ import Testing
         run = try Transcript(text)
         try run.start()
         #expect(try run.observed(serving("zk1", down: ["zk2", "zk3"])) == ["finish succeeded"])
-        #expect(run.left == ["act skipped: 'n.serving' does not hold for zk2, zk3"])
+        #expect(
+            run.left == ["act skipped: 'ensemble.all(n, n.serving)' does not hold: 'n.serving' is false for zk2, zk3"]
+        )
 
         run = try Transcript(text)
         try run.start()

@@ -50,18 +50,18 @@ import Testing
         #expect(result.commands.count { $0.contains(": start kafka") } == 3)
     }
 
-    @Test func `a notification shows values instead of a long condition`() throws {
+    @Test func `a notification shows the false clause of a long condition, with its values`() throws {
         let slow = try KafkaOutageTests.simulate("cascade_failure", isShipped: true, in: "two_brokers_down_min_isr_1") {
             $0.durations.catchUp = VaryingLength(Milliseconds.minutes(600)...Milliseconds.minutes(600))
         }
         let text = try slow.entry(.notice, "Stopped at validate_cluster").text
-        #expect(text.contains("kafka1: serving true, offline 0, under_replicated 60") && !text.contains("results.all"))
+        #expect(text.contains("kafka1 (r.under_replicated is 60)") && !text.contains("results.all"), "\(text)")
         let refused = try KafkaRunbookTests.rehearse(
             "rolling_restart_kafka",
             "roll_brokers",
             changing: [("start:", "timeline: [{ at: 20s, kill: [zk1, zk2] }]\nstart:")]
         )
         let reason = try refused.entry(.notice, "The roll stopped").text
-        #expect(reason.contains("not serving: zk1, zk2, zk3") && !reason.contains("quorum(ensemble)"))
+        #expect(reason.contains("not serving: zk1, zk2, zk3") && reason.contains("quorum(ensemble) is 2"), "\(reason)")
     }
 }

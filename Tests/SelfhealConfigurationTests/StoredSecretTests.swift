@@ -33,6 +33,7 @@ import Testing
         ("a", "http://ada:hunter2@db1", "http://ada:*@db1"), ("a", "https://hunter2@db1/", "https://*@db1/"),
         ("a", "http://ada:hun/ter2@db1/", "http://ada:*@db1/"),
         ("a", "http://db1/?x=1&api_key=hunter2&sig=${X}#b", "http://db1/?x=1&api_key=*&sig=*#b"),
+        ("a", "https://api.telegram.org/bot1:hunter2/sendMessage", "https://api.telegram.org/*"),
         ("a", "https://hooks.slack.com/services/hunter2", "https://hooks.slack.com/*"),
         ("a", "http://db1/${DB_PASSWORD}/${HOST}", "http://db1/*/db1"), ("a", "Bearer hunter2", "Bearer *"),
         ("a", "Authorization: Basic hunter2", "Authorization: Basic *"),

@@ -12,7 +12,9 @@ enum WordRules {
     }
 
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
-        regions.flatMap(\.probing).flatMap(\.probedCommands).flatMap(self.writtenForShell)
+        regions.flatMap(\.probing).flatMap(\.probedCommands).filter { $0.first?.text.hasPrefix("#!") != true }.flatMap(
+            self.writtenForShell
+        )
     }
 
     /// A list of words is handed to the program as it is: nothing splits a word at its blanks, and nothing makes a pipe of a '|'.

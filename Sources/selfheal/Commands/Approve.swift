@@ -74,7 +74,7 @@ struct Approve: AsyncParsableCommand {
     var yes = false
 
     func run() async throws {
-        let configuration = try self.vote.configuration.load()
+        let configuration = try self.vote.configuration.loadForOperator()
         var digest = self.vote.digest
         if digest == nil, Terminal.isInteractive {
             digest = try await self.showQuestion(configuration)
@@ -112,6 +112,6 @@ struct Deny: AsyncParsableCommand {
     @OptionGroup var vote: VoteArguments
 
     func run() async throws {
-        try await self.vote.send(.denied, digest: self.vote.digest, try self.vote.configuration.load())
+        try await self.vote.send(.denied, digest: self.vote.digest, try self.vote.configuration.loadForOperator())
     }
 }

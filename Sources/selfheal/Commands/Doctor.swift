@@ -76,6 +76,10 @@ struct DoctorCommand: AsyncParsableCommand {
         examination.prerequisites =
             CredentialCheck.findings(in: configuration.inventory)
             + ServiceFiles.findings(ofWatching: configuration, incomplete)
+        let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
+        let limit = min(self.timeout.length, .seconds(15))
+        let trial = WatchedTrial(configuration: configuration, unreachable: unreachable, timeout: limit)
+        examination.prerequisites += try await trial.findings()
         return examination
     }
 

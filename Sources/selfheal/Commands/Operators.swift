@@ -29,7 +29,7 @@ enum OperatorWord {
         _ isBrake: Bool,
         _ ask: (OperatorLine) async throws(EngineError) -> OperatorAnswer
     ) async throws {
-        let configuration = try isBrake ? option.loadForStore() : option.load()
+        let configuration = try isBrake ? option.loadForStore() : option.loadForOperator()
         Terminal.output(try await self.answer(configuration, ask).text.printableLines)
     }
 

@@ -317,6 +317,9 @@ extension PlanPreview {
             }
             if let words = step.probeCommand {
                 members.append(JSONMember("probe_command", .string(ShellWords.join(words))))
+                if case .user(let become)? = step.state.action.probe?.become {
+                    members.append(JSONMember("probe_become", .string(become.user)))
+                }
             }
             switch step.targets {
             case .nodes(let nodes): members.append(JSONMember("targets", .array(nodes.map { .string($0.text) })))

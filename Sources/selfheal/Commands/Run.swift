@@ -17,7 +17,8 @@ struct Run: AsyncParsableCommand {
         discussion: """
             Progress goes to standard error; the run's id and outcome to standard output. Ctrl-C cancels: what is in flight is stopped first. \
             While 'selfheal serve' has the store, the daemon carries the run out, and it goes on without this terminal.
-            Exit status: 0 when the run succeeded or was not needed, 1 when it came out otherwise, 2 when it was asked wrongly, 3 when we failed.
+            Exit status: 0 when the run succeeded or was not needed, 1 when it came out otherwise, 2 when it was asked wrongly, 3 when we failed. \
+            A dry run exits with 0 whatever outcome it predicts.
             """
     )
 

@@ -68,6 +68,19 @@ struct ConfigurationOption: ParsableArguments {
         try self.loadWithIncompleteChannels().configuration
     }
 
+    /// The configuration for voting and settling, which need the people and the store but none of the daemon's secrets.
+    func loadForOperator() throws -> SelfhealConfiguration {
+        let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
+        if let partial = loaded.partial, loaded.configuration == nil,
+            loaded.diagnostics.allSatisfy({ $0.severity != .error || loaded.isAboutMissingValue($0) }),
+            StoreStanding(configuration: partial).engine != nil
+        {
+            // The running engine decides by its own configuration.
+            return partial
+        }
+        return try self.report(loaded).configuration
+    }
+
     /// The configuration for who needs the store alone: what is wrong elsewhere is said, and is no hindrance.
     ///
     /// An emergency brake must work with a misspelt key in the file.

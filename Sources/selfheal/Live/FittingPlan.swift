@@ -91,8 +91,18 @@ struct FittingPlan {
         _ configuration: SelfhealConfiguration,
         incomplete: [IncompleteChannel] = []
     ) -> [Diagnostic] {
+        let binding = self.binding(of: plan, requestedBy: requester, configuration)
+        return self.misfits(PlanPreview(of: binding), of: binding, in: runbook, configuration, incomplete: incomplete)
+    }
+
+    /// A binding for a run that is not started: its parameters have their defaults.
+    static func binding(
+        of plan: Plan,
+        requestedBy requester: PersonName,
+        _ configuration: SelfhealConfiguration
+    ) -> RunBinding {
         let defaults = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
-        let binding = RunBinding(
+        return RunBinding(
             run: Self.noRun,
             plan: plan,
             parameters: Dictionary(defaults) { first, _ in first },
@@ -100,7 +110,6 @@ struct FittingPlan {
             requestedBy: requester,
             requesterMayApprove: configuration.requesterMayApprove
         )
-        return self.misfits(PlanPreview(of: binding), of: binding, in: runbook, configuration, incomplete: incomplete)
     }
 
     private static func misfits(
