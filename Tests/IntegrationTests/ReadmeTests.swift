@@ -74,6 +74,12 @@ import Testing
         }
     }
 
+    @Test func `the README shows the example that it simulates`() throws {
+        let page = try String(contentsOfFile: "\(Selfheal.repository)/README.md", encoding: .utf8)
+        let file = try String(contentsOfFile: "\(Selfheal.repository)/examples/start_web.yaml", encoding: .utf8)
+        #expect(page.contains("```yaml\n\(file)```"))
+    }
+
     @Test(arguments: ["README.md", "docs/tutorial.md"]) func `the heart of the first runbook is the file's`(
         path: String
     ) throws {
