@@ -7,6 +7,7 @@ import Probes
 import RunCore
 import RunPlan
 import RunVocabulary
+import RunbookSource
 import SSHClient
 import SelfhealConfiguration
 import SelfhealEngine
