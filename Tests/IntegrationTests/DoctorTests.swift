@@ -75,6 +75,21 @@ extension IntegrationTests {
             #expect(runs.status == 1 && runs.complaint.contains("there are no runs yet"), "\(runs)")
         }
 
+        @Test func `a user that a watched step cannot become is reported`() async throws {
+            let runbook = try self.lab.runbook(
+                "as_missing_user",
+                "  - { id: work, run: { targets: brokers, command: [id], effect: reads, become: no-such-user } }",
+                head: "triggers: [{ cron: '@daily' }]"
+            )
+            let configuration = try self.lab.configuration(
+                "missing_user",
+                replacing: ["watch: {": "watch: { runbooks: ['\(runbook)'],"]
+            )
+            let doctor = try await Selfheal.run("doctor", "--config", configuration, "--format", "json")
+            #expect(doctor.status == 1 && doctor.output.contains("cannot become 'no-such-user'"), "\(doctor)")
+            #expect(doctor.output.contains("\"problems\": 3"), "\(doctor)")
+        }
+
         @Test func `without a configuration the libraries are looked at`() async throws {
             let names = ["libssh", "libcurl", "libyaml", "SQLite", "OpenSSL"]
             let text = try await Selfheal.run("doctor")
