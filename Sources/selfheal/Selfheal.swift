@@ -8,7 +8,7 @@ struct Selfheal: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "selfheal",
-        abstract: "Runbooks that are checked before they run, rehearsed in virtual time, and carried out step by step.",
+        abstract: "Check, simulate, verify and run operational runbooks.",
         version: Selfheal.version,
         groupedSubcommands: [
             CommandGroup(

@@ -10,21 +10,24 @@ import SelfhealEngine
 
 /// The arguments that `approve` and `deny` share.
 struct VoteArguments: ParsableArguments {
-    @Argument(help: "The run, or the beginning of its id.")
+    @Argument(help: "The run's id, or a prefix of it.")
     var run: String
 
-    @Argument(help: "The step that asks. It can be left out if only one gate is open.")
+    @Argument(help: "The gate's step. It can be left out if only one gate is open.")
     var step: String?
 
     @Option(help: "The digest printed with the question. The vote counts only if the question is still the same.")
     var digest: String?
 
-    @Option(name: [.customLong("comment"), .customLong("because")], help: "Why.")
+    @Option(
+        name: [.customLong("comment"), .customLong("because")],
+        help: "The reason, which is recorded in the journal."
+    )
     var comment = ""
 
     @Option(
         name: .customLong("as"),
-        help: "Speak for somebody else, where 'security.speak_for_others' allows it, as in the practice cluster."
+        help: "Act as another user. Needs 'security.speak_for_others', which the lab sets."
     )
     var other: String?
 
@@ -61,7 +64,7 @@ struct VoteArguments: ParsableArguments {
 struct Approve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "approve",
-        abstract: "Approve what a run asks for.",
+        abstract: "Approve a run that is waiting at a gate.",
         discussion: """
             At a terminal and without --digest, it shows the question and asks you to confirm. The vote is for that question only.
             You are identified by your user on this machine, mapped in the configuration's 'people:'.
@@ -106,7 +109,7 @@ struct Approve: AsyncParsableCommand {
 struct Deny: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "deny",
-        abstract: "Refuse what a run asks for; one refusal closes the gate."
+        abstract: "Deny a run that is waiting at a gate. One denial closes the gate."
     )
 
     @OptionGroup var vote: VoteArguments

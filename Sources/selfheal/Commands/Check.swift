@@ -18,19 +18,18 @@ struct Check: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Find every mistake in runbooks, their tests, scenarios, and a configuration.",
+        abstract: "Check runbooks, tests, scenarios and configurations for errors.",
         discussion: """
-            A runbook is held against the configuration, if one is among the files.
+            If one of the files is a configuration, the runbooks are also checked against it.
 
-            Exit status: 0 when there is no error, 1 when there is one, 2 when no file was named. \
-            With --watch it goes on until Ctrl-C.
+            Exit status: 0 without errors, 1 with errors, 2 if no file was given. With --watch it runs until Ctrl-C.
             """
     )
 
-    @Argument(help: "The files: runbooks, tests, scenarios, a configuration.")
+    @Argument(help: "The files to check.")
     var files: [String]
 
-    @Option(help: "How diagnostics are printed.")
+    @Option(help: "The output format.")
     var format = Format.text
 
     @Flag(help: "Treat warnings as errors.")

@@ -10,7 +10,7 @@ import SelfhealConfiguration
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config",
-        abstract: "Check the configuration, or show what its files amount to.",
+        abstract: "Check the configuration, or print its merged values.",
         subcommands: [ConfigCheck.self, ConfigShow.self]
     )
 }
@@ -18,17 +18,18 @@ struct ConfigCommand: ParsableCommand {
 struct ConfigCheck: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Find every mistake in the configuration, in what it includes and in what lies upon it.",
+        abstract: "Check the configuration, its included files and its environments for errors.",
         discussion: """
-            The runbooks under 'watch:' are read as 'serve' would read them, and what every environment changes is looked at. \
-            Channels whose secrets are not to be had here are named, and are no mistake. No host is reached. \
-            Exit status: 0 when there is no error, 1 when there is one, 2 when there is no configuration.
+            It also checks the runbooks under 'watch:'. A channel whose secrets are missing on this machine is \
+            reported, but is not an error. No host is contacted.
+
+            Exit status: 0 without errors, 1 with errors, 2 if there is no configuration.
             """
     )
 
     @OptionGroup var files: ConfigurationOption
 
-    @Option(help: "How diagnostics are printed.")
+    @Option(help: "The output format.")
     var format = Check.Format.text
 
     @Flag(help: "Treat warnings as errors.")
@@ -83,19 +84,21 @@ struct ConfigShow: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "show",
-        abstract: "Print the configuration that its files amount to, and where each value comes from.",
+        abstract: "Print the merged configuration and the origin of each value.",
         discussion: """
-            Secrets are masked, and so is all that could be one. What is wrong is said on standard error; what can be shown is shown \
-            nevertheless. Exit status: 0 when there is no error, 1 when there is one, 2 when there is no configuration.
+            Secrets and possible secrets are masked. Errors go to standard error, and the valid parts are still \
+            printed.
+
+            Exit status: 0 without errors, 1 with errors, 2 if there is no configuration.
             """
     )
 
     @OptionGroup var files: ConfigurationOption
 
-    @Flag(help: "Add what nobody wrote and is so by default.")
+    @Flag(help: "Include default values.")
     var effective = false
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = Format.yaml
 
     func run() throws {

@@ -19,11 +19,12 @@ import WorldAdapters
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Look at everything that we depend on, and say what to do.",
+        abstract: "Check the libraries, hosts, store and channels, and suggest fixes.",
         discussion: """
-            Looks at the system's libraries, at each host over SSH, at the store, at the channels and at the cluster id in ZooKeeper. Nothing is changed anywhere.
-            Without a configuration only the libraries are looked at.
-            Exit status: 0 when nothing is wrong, 1 when something is, 2 when it was asked wrongly, 3 when we failed.
+            It also checks the cluster id in ZooKeeper and the needs of watched runbooks. It changes nothing. \
+            Without a configuration it checks only the libraries.
+
+            Exit status: 0 without problems, 1 with problems, 2 for wrong usage, 3 for an internal failure.
             """
     )
 
@@ -32,7 +33,7 @@ struct DoctorCommand: AsyncParsableCommand {
     @Option(parsing: .unconditional, help: "The time limit for all hosts together: a duration such as 2m, or seconds.")
     var timeout = TimeoutArgument(argument: "1m")
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func validate() throws {

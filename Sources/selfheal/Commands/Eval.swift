@@ -19,23 +19,25 @@ struct Eval: ParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "eval",
-        abstract: "Work out an expression, and print its value and its type.",
+        abstract: "Evaluate an expression, and print its value and type.",
         discussion: """
-            The expression is that of runbooks, without their names: only what the bindings name is there. Time zones may be named as \
-            this machine knows them. Exit status: 0 when there is a value, 1 when there is a mistake.
+            The syntax is the same as in runbooks, but the only variables are those from --bindings. Time zones come \
+            from this machine.
+
+            Exit status: 0 on success, 1 on an error.
             """
     )
 
     @Argument(help: "The expression; '-' reads it from standard input.")
     var expression: String
 
-    @Option(help: "A YAML or JSON file that gives names their values, plain or as {type, value}.")
+    @Option(help: "A YAML or JSON file of variables, each a plain value or {type, value}.")
     var bindings: String?
 
-    @Flag(help: "Leave types unchecked: what does not fit is a mistake only if it is worked out.")
+    @Flag(help: "Skip type checking, and report type errors only during evaluation.")
     var unchecked = false
 
-    @Option(help: "How the value is printed.")
+    @Option(help: "The output format.")
     var format = Format.text
 
     /// The parser takes `-7 % 3` for options; with a blank before it, which means nothing to an expression, it does not.

@@ -10,7 +10,7 @@ struct Explain: ParsableCommand {
         abstract: "Explain a diagnostic's code, such as RB0207."
     )
 
-    @Argument(help: "The code; its number will do.")
+    @Argument(help: "The diagnostic code, or only its number.")
     var code: String
 
     func run() throws {

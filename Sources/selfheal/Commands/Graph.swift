@@ -17,14 +17,14 @@ struct Graph: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "graph",
-        abstract: "Draw a runbook as the state machine it becomes.",
+        abstract: "Draw a runbook's state machine.",
         discussion: "'svg' is drawn by Graphviz (Debian package: graphviz)."
     )
 
     @Argument(help: "The runbook's file.")
     var file: String
 
-    @Option(help: "The language of the drawing.")
+    @Option(help: "The output format.")
     var format = Format.mermaid
 
     /// Graphviz needs seconds for thousands of steps, and nobody looks at such a drawing.

@@ -13,34 +13,34 @@ import RunbookYAML
 struct Incidents: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "incidents",
-        abstract: "Rehearse public incidents: what unguarded automation did, and what Selfheal does.",
+        abstract: "Simulate public incidents with unguarded automation and with Selfheal.",
         discussion: """
-            A file NAME.scenario.yaml in the folder is the world of an incident. NAME.yaml beside it is the runbook that automation without \
-            guards would have been; the runbook of the same name among ours is rehearsed in the same world, with the same seed. No host is \
-            reached, and the same files give the same table.
+            Each incident is a scenario, NAME.scenario.yaml, and an unguarded runbook, NAME.yaml. The shipped \
+            runbook of the same name is simulated with the same scenario and seed. No host is contacted, and the \
+            output is deterministic.
 
-            Exit status: 0 when ours did no harm anywhere, 1 when it did, 2 when a file could not be used.
+            Exit status: 0 if the shipped runbooks did no harm, 1 if one did, 2 if a file is invalid.
             """
     )
 
     @Argument(
-        help: ArgumentHelp("The folder with the incidents; else those that come with the program.", valueName: "folder")
+        help: ArgumentHelp("The directory of incidents. Defaults to the shipped ones.", valueName: "folder")
     )
     var incidentFolder: String?
 
     @Option(
         name: .customLong("runbooks"),
-        help: ArgumentHelp("The folder with our runbooks; else those that come with the program.", valueName: "folder")
+        help: ArgumentHelp("The directory of guarded runbooks. Defaults to the shipped ones.", valueName: "folder")
     )
     var runbookFolder: String?
 
     @Option(help: "Only incidents whose names contain this.")
     var only: String?
 
-    @Option(parsing: .unconditional, help: "What every length and chance is drawn from.")
+    @Option(parsing: .unconditional, help: "The random seed.")
     var seed: UInt64 = 1
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     private static let ending = ".scenario.yaml"

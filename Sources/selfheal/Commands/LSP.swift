@@ -16,11 +16,11 @@ import SelfhealEngine
 struct LSP: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lsp",
-        abstract: "Serve an editor: the Language Server Protocol on standard input and output.",
-        discussion: "Editors start it themselves; docs/editors.md shows how to set them up."
+        abstract: "Run the language server on standard input and output.",
+        discussion: "Editors start this command. See docs/editors.md for the setup."
     )
 
-    @Flag(help: "Ignored: it is the only way, and some editors ask for it.")
+    @Flag(help: "Ignored. Some editors pass it.")
     var stdio = false
 
     func run() throws {

@@ -10,7 +10,7 @@ import RunJournal
 struct Lab: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lab",
-        abstract: "A practice cluster on this machine: real ZooKeeper, real SSH, and real or stand-in Kafka.",
+        abstract: "Manage a lab on this machine, with real ZooKeeper, real SSH, and real or stand-in Kafka.",
         subcommands: [
             LabUp.self, LabStatusCommand.self, LabBreak.self, LabHeal.self, LabRecords.self, LabDown.self, LabDemo.self,
             LabStandIn.self,
@@ -18,7 +18,7 @@ struct Lab: AsyncParsableCommand {
     )
 
     struct FolderOption: ParsableArguments {
-        @Option(help: "The folder that everything of it lies in.")
+        @Option(help: "The lab's directory.")
         var folder = LabOptions.defaultFolder
     }
 
@@ -87,14 +87,14 @@ struct Lab: AsyncParsableCommand {
 }
 
 struct LabUp: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "up", abstract: "Start a practice cluster.")
+    static let configuration = CommandConfiguration(commandName: "up", abstract: "Start the lab.")
 
     @OptionGroup var folder: Lab.FolderOption
 
-    @Option(parsing: .unconditional, help: "How many ZooKeeper members: 3 or 5.")
+    @Option(parsing: .unconditional, help: "The number of ZooKeeper members: 3 or 5.")
     var members = 3
 
-    @Option(parsing: .unconditional, help: "How many brokers.")
+    @Option(parsing: .unconditional, help: "The number of brokers.")
     var brokers = 3
 
     @OptionGroup(title: "Kafka") var kafka: Lab.KafkaOptions
@@ -114,11 +114,14 @@ struct LabUp: AsyncParsableCommand {
 }
 
 struct LabStatusCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "status", abstract: "Show the practice cluster.")
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Show the lab's processes, quorum and replication."
+    )
 
     @OptionGroup var folder: Lab.FolderOption
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func run() async throws {
@@ -136,15 +139,15 @@ struct LabStatusCommand: AsyncParsableCommand {
 struct LabBreak: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "break",
-        abstract: "Break the practice cluster in one of several ways.",
+        abstract: "Inject a fault into the lab.",
         discussion: BreakMode.allCases.map { "\($0.rawValue): \($0.summary)" }.joined(separator: "\n")
             + "\n\nIn a KRaft lab, the members are the controllers."
     )
 
-    @Argument(help: "How: \(BreakMode.allCases.map(\.rawValue).joined(separator: ", ")).")
+    @Argument(help: "The fault: \(BreakMode.allCases.map(\.rawValue).joined(separator: ", ")).")
     var mode: BreakMode
 
-    @Option(help: "A member, or for 'broker' a broker, to break instead of the usual ones; may be given several times.")
+    @Option(help: "A member or broker to break instead of the default ones. Repeatable.")
     var member: [String] = []
 
     @OptionGroup var folder: Lab.FolderOption
@@ -169,7 +172,7 @@ extension KafkaSetup.Mode: ExpressibleByArgument {}
 struct LabHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heal",
-        abstract: "Undo a break plainly, without a runbook: wake what sleeps, start what is down."
+        abstract: "Repair the lab without a runbook: resume frozen processes and start stopped ones."
     )
 
     @OptionGroup var folder: Lab.FolderOption
@@ -185,7 +188,7 @@ struct LabHeal: AsyncParsableCommand {
 struct LabDown: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "down",
-        abstract: "Take the practice cluster down, leaving no process and no file."
+        abstract: "Stop the lab's processes and delete its directory."
     )
 
     @OptionGroup var folder: Lab.FolderOption

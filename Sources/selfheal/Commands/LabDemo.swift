@@ -23,15 +23,15 @@ struct LabDemo: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Start a practice cluster, watch it, break it, and see it healed.",
+        abstract: "Start a lab, inject a fault, and watch the daemon heal it.",
         discussion: """
-            The daemon of 'selfheal serve' looks at the cluster, notices the break by itself, asks whether the runbook may start, and heals. \
-            'quorum' kills a majority; 'data' also wipes their disks, and two people are asked before anything is rebuilt. \
-            'cascade' kills two of three brokers; with --kafka they are real, and the demo checks that no record is lost.
+            The daemon detects the fault, asks for approval and runs the runbook. 'quorum' kills a majority of \
+            ZooKeeper. 'data' also wipes their disks, and needs two approvals. 'cascade' kills two of three brokers; \
+            with --kafka they are real, and the demo checks that no record is lost.
             """
     )
 
-    @Option(help: "Which story.")
+    @Option(help: "The fault to demonstrate.")
     var story = Story.quorum
 
     @Option(
@@ -43,7 +43,7 @@ struct LabDemo: AsyncParsableCommand {
 
     @OptionGroup var folder: Lab.FolderOption
 
-    @Flag(help: "Take the practice cluster down afterwards, and its journal with it.")
+    @Flag(help: "Stop the lab afterwards and delete its journal.")
     var takeDown = false
 
     private var runbookPath: String {

@@ -8,23 +8,23 @@ import PracticeBrokers
 struct LabStandIn: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stand-in",
-        abstract: "Listen where a broker would.",
+        abstract: "Run a stand-in broker.",
         shouldDisplay: false
     )
 
     @Option(help: "The address and port to listen on.")
     var listen: String
 
-    @Option(help: "Its id among the brokers.")
+    @Option(help: "The broker id.")
     var id: Int32
 
     @Option(help: "The id of the cluster.")
     var cluster: String
 
-    @Option(help: "The folder in which the brokers leave word for one another.")
+    @Option(help: "The directory in which the stand-ins share their state.")
     var hall: String
 
-    @Option(help: "A broker of the cluster, as ID=ADDRESS:PORT; each is given.")
+    @Option(help: "A broker of the cluster, as ID=ADDRESS:PORT; repeat it for each.")
     var broker: [String] = []
 
     @Option(help: "A KRaft controller of the cluster, as ID=ADDRESS:PORT; repeat it for each.")

@@ -12,18 +12,18 @@ struct Logs: AsyncParsableCommand {
         commandName: "logs",
         abstract: "Show the newest lines of the daemon's log.",
         discussion: """
-            Asks the daemon, which keeps its newest lines in memory whatever becomes of its standard output. With '--follow' it shows those \
-            that come, until Ctrl-C or the daemon's end.
+            The daemon keeps its newest lines in memory, wherever its log goes. With --follow, new lines are printed \
+            until Ctrl-C or until the daemon exits.
             """
     )
 
-    @Flag(name: [.customShort("f"), .long], help: "Go on with what comes.")
+    @Flag(name: [.customShort("f"), .long], help: "Keep printing new lines.")
     var follow = false
 
-    @Option(name: [.customShort("n"), .long], help: "How many lines of the past.")
+    @Option(name: [.customShort("n"), .long], help: "The number of past lines.")
     var lines = 100
 
-    @Option(help: "How lines are shown. (values: text, json)")
+    @Option(help: "The output format. (values: text, json)")
     var format = LogSettings.Format.text
 
     @OptionGroup var configuration: ConfigurationOption

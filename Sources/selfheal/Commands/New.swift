@@ -10,17 +10,17 @@ import RunbookLanguage
 struct New: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "new",
-        abstract: "Write the skeleton of a runbook, which checks clean.",
-        discussion: "Exit status: 0 when it is written, 1 when the file is there already, 2 when the name is none."
+        abstract: "Create a starter runbook.",
+        discussion: "Exit status: 0 on success, 1 if the file exists, 2 if the name is invalid."
     )
 
     @Argument(help: "The runbook's name: a-z, 0-9, '_' and '-'; the file is NAME.yaml.")
     var name: String
 
-    @Option(help: "What it is for.")
+    @Option(help: "The kind of runbook.")
     var kind = Skeleton.Kind.repair
 
-    @Option(help: "The folder to write it into.")
+    @Option(help: "The directory for the new file.")
     var folder = "."
 
     func run() throws {

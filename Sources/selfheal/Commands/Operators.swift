@@ -61,13 +61,16 @@ struct Cancel: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cancel",
         abstract: "Cancel a run.",
-        discussion: "Commands in flight are stopped on their hosts first, then 'finally' is walked."
+        discussion: "Running commands are stopped on their hosts, and then the 'finally' steps run."
     )
 
-    @Argument(help: "The run, or the beginning of its id.")
+    @Argument(help: "The run's id, or a prefix of it.")
     var run: String
 
-    @Option(name: [.customLong("because"), .customLong("comment")], help: "Why.")
+    @Option(
+        name: [.customLong("because"), .customLong("comment")],
+        help: "The reason, which is recorded in the journal."
+    )
     var because = ""
 
     @OptionGroup var configuration: ConfigurationOption
@@ -84,23 +87,27 @@ struct Cancel: AsyncParsableCommand {
 struct Settle: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settle",
-        abstract: "Decide what is in doubt: whether a command happened.",
-        discussion: "A command is in doubt when neither its receipt nor its 'verify' can tell. Look at the host first."
+        abstract: "Record whether a command that is in doubt took effect.",
+        discussion:
+            "A command is in doubt if neither its receipt nor its 'verify' shows the result. Check the host first."
     )
 
-    @Argument(help: "The run, or the beginning of its id.")
+    @Argument(help: "The run's id, or a prefix of it.")
     var run: String
 
     @Argument(help: "The step in doubt.")
     var step: String
 
-    @Flag(name: .customLong("happened"), help: "It happened.")
+    @Flag(name: .customLong("happened"), help: "The command took effect.")
     var happened = false
 
-    @Flag(name: .customLong("not-happened"), help: "It did not happen; it may be sent again.")
+    @Flag(name: .customLong("not-happened"), help: "The command had no effect, and may be retried.")
     var didNotHappen = false
 
-    @Option(name: [.customLong("because"), .customLong("comment")], help: "How you know.")
+    @Option(
+        name: [.customLong("because"), .customLong("comment")],
+        help: "The evidence, which is recorded in the journal."
+    )
     var because: String
 
     @Option(help: "The target, when several are in doubt.")

@@ -13,7 +13,7 @@ struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan",
         abstract:
-            "Show what a runbook would do on this cluster: every command for every host, approvals, best and worst time.",
+            "Show a runbook's commands for each host, its approvals, and its shortest and longest duration.",
         discussion:
             "No host is contacted. Commands are shown whole; a value that is known only at run time appears as its expression."
     )
@@ -28,10 +28,10 @@ struct PlanCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(name: .customLong("param"), help: "A parameter, as name=value; may be given several times.")
+    @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func run() async throws {

@@ -29,7 +29,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "probe",
-        abstract: "Look at nodes as a runbook would, and show the typed result.",
+        abstract: "Probe nodes as a runbook would, and print the result.",
         discussion: """
             selfheal probe zookeeper zk1 zk2
             selfheal probe kafka role:kafka_broker --ask metadata --ask replication
@@ -42,11 +42,11 @@ struct ProbeCommand: AsyncParsableCommand {
             selfheal probe jmx kafka1 --port 8778 --mbean java.lang:type=Memory --attribute HeapMemoryUsage --inner used
             selfheal probe ssh zk1 --command "df -P /"
             selfheal probe monitors kafka1
-            Exit status: 0 when every node answered, or every monitor says that its node is up; 1 when one did not, 2 when it was asked wrongly, 3 when we failed.
+            Exit status: 0 if every node answered (with monitors: is up), 1 if not, 2 for wrong usage, 3 for an internal failure.
             """
     )
 
-    @Argument(help: "What is looked at: \(Kind.allCases.map(\.rawValue).joined(separator: ", ")).")
+    @Argument(help: "The kind of probe: \(Kind.allCases.map(\.rawValue).joined(separator: ", ")).")
     var kind: Kind
 
     @Argument(
@@ -65,7 +65,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     @Option(
         help:
-            "What to ask; zookeeper: \(known(ZooKeeperQuestion.self)); kafka: \(known(KafkaQuestion.self))."
+            "The queries. zookeeper: \(known(ZooKeeperQuestion.self)); kafka: \(known(KafkaQuestion.self))."
     )
     var ask: [String] = []
 
@@ -84,7 +84,9 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(help: "kubernetes: labels, such as app=kafka, in place of --pod.")
     var selector: String?
 
-    @Option(help: "dns: the name whose addresses are asked for. tls: whose certificate it must be, if not the host's.")
+    @Option(
+        help: "dns: the name to resolve. tls: the name that the certificate must have, if it differs from the host."
+    )
     var name: String?
 
     @Option(help: "dns: A or AAAA.")
@@ -93,16 +95,16 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(help: "dns: the name server, in place of the system's.")
     var server: String?
 
-    @Option(help: "jmx: the object's name.")
+    @Option(help: "jmx: the MBean.")
     var mbean: String?
 
-    @Option(help: "jmx: what is read of it.")
+    @Option(help: "jmx: the attribute.")
     var attribute: String?
 
-    @Option(help: "jmx: what of a composite value.")
+    @Option(help: "jmx: the path within a composite value.")
     var inner: String?
 
-    @Option(help: "ssh: a command that only reads; a shell on the host reads it.")
+    @Option(help: "ssh: a read-only shell command.")
     var command: String?
 
     @Option(
@@ -113,7 +115,7 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(parsing: .unconditional, help: "The time limit for each node: a duration such as 30s, or seconds.")
     var timeout = TimeoutArgument(argument: "10s")
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func validate() throws {

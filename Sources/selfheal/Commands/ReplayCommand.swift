@@ -15,36 +15,38 @@ import WorldAdapters
 struct ReplayCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "replay",
-        abstract: "Take a recorded run again, step by step, or against a changed runbook.",
+        abstract: "Replay a recorded run, optionally against a changed runbook.",
         discussion: """
-            The records of the run go through the machine that decides live runs: what was seen, answered and carried out, and what is decided \
-            upon it. No host is reached, and the store is only read.
+            The journal is replayed through the state machine of live runs, and each event and decision is printed. \
+            No host is contacted, and the store is not changed.
 
-            With --with, a changed runbook hears the same, as long as it decides the same. From where they part it goes on with what was \
-            recorded, and stops where the record holds no answer to what it wants to know.
+            With --with, the changed runbook gets the same events. After its first different decision it continues \
+            with the recorded results, and stops when it needs one that was not recorded.
 
-            Exit status: 0 when the same was decided, 1 when not, 2 when asked wrongly, 3 when we failed.
+            Exit status: 0 if the decisions are the same, 1 if they differ, 2 for wrong usage, 3 for an internal \
+            failure.
             """
     )
 
-    @Argument(help: "The run, or the beginning of its id.")
+    @Argument(help: "The run's id, or a prefix of it.")
     var run: String
 
-    @Option(name: .customLong("with"), help: "A changed runbook, to hear what the run heard.")
+    @Option(name: .customLong("with"), help: "A changed runbook to replay the run against.")
     var changed: String?
 
     @Option(
         name: .customLong("param"),
-        help: "A parameter of the changed runbook, as name=value; without it the run's, else its default."
+        help:
+            "A parameter of the changed runbook, as name=value. Defaults to the run's value, then to the runbook's default."
     )
     var parameters: [String] = []
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Flag(help: "Show what was decided alone, without what was seen.")
+    @Flag(help: "Print only decisions, without probe results.")
     var brief = false
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func validate() throws {

@@ -13,12 +13,14 @@ import SelfhealEngine
 struct Run: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
-        abstract: "Carry out a runbook, and look on.",
+        abstract: "Run a runbook and follow its progress.",
         discussion: """
-            Progress goes to standard error; the run's id and outcome to standard output. Ctrl-C cancels: what is in flight is stopped first. \
-            While 'selfheal serve' has the store, the daemon carries the run out, and it goes on without this terminal.
-            Exit status: 0 when the run succeeded or was not needed, 1 when it came out otherwise, 2 when it was asked wrongly, 3 when we failed. \
-            A dry run exits with 0 whatever outcome it predicts.
+            Progress goes to standard error, and the run's id and outcome to standard output. Ctrl-C cancels the run \
+            and stops its commands. If 'selfheal serve' holds the store, the daemon executes the run, which \
+            continues without this terminal.
+
+            Exit status: 0 if the run succeeded or was not needed, 1 for another outcome, 2 for wrong usage, 3 for \
+            an internal failure. A dry run exits with 0 whatever outcome it predicts.
             """
     )
 
@@ -27,22 +29,22 @@ struct Run: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(name: .customLong("param"), help: "A parameter, as name=value; may be given several times.")
+    @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
     @Option(
         name: .customLong("param-file"),
-        help: "A secret parameter, as name=path of the file it is in; may be given several times."
+        help: "A secret parameter, as name=FILE. Repeatable."
     )
     var parameterFiles: [String] = []
 
-    @Flag(help: "Probe, print what would be done, and stop where an act's result is needed. Nothing is changed.")
+    @Flag(help: "Probe and print the commands without running them. Stops where a command's result is needed.")
     var dryRun = false
 
     @Flag(help: "Print no progress.")
     var quiet = false
 
-    @Flag(help: "Start it although another run of the same runbook has not ended, or left something in doubt.")
+    @Flag(help: "Start even if another run of this runbook is unfinished or has a command in doubt.")
     var anyway = false
 
     func run() async throws {
@@ -79,12 +81,12 @@ struct Run: AsyncParsableCommand {
 struct Resume: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resume",
-        abstract: "Go on with a run whose engine ended.",
+        abstract: "Continue an interrupted run.",
         discussion:
-            "What was in flight is found out first: by its receipt on the target, else by the step's 'verify', else by a person."
+            "The result of each interrupted command comes from its receipt on the host, then from the step's 'verify', then from an operator."
     )
 
-    @Argument(help: "The run, or the beginning of its id; without it, the one that has not ended.")
+    @Argument(help: "The run's id, or a prefix of it. Defaults to the only unfinished run.")
     var run: String?
 
     @OptionGroup var configuration: ConfigurationOption

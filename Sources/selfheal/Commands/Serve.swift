@@ -18,26 +18,25 @@ import Synchronization
 struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Watch the cluster, and start runbooks when their triggers fire.",
+        abstract: "Run the daemon, which monitors the cluster and starts runbooks when their triggers fire.",
         discussion: """
-            What is watched, which runbooks may start and who is asked first stands in the configuration, under 'monitoring:' and 'watch:'. \
-            Runs that an earlier engine left are taken up again. The log goes to standard output, one line each; Ctrl-C or SIGTERM ends the \
-            daemon at once, and what was under way is found out by the next one. A change of the configuration or of a runbook is live within a \
-            second, and SIGHUP has everything read again.
+            It is configured under 'monitoring:' and 'watch:', resumes unfinished runs, and logs to standard output. \
+            Ctrl-C or SIGTERM stops it at once, and the next daemon continues its runs. Changes to the configuration \
+            and the runbooks are loaded within a second, and SIGHUP reloads everything.
             """
     )
 
-    @Argument(help: "Runbooks that may start, besides those of the configuration.")
+    @Argument(help: "Runbooks to watch in addition to those in the configuration.")
     var files: [String] = []
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(help: "How the log is written, whatever 'logging:' says.")
+    @Option(help: "The log format. Overrides 'logging:'.")
     var format: LogSettings.Format?
 
     @Option(
         name: .customLong("log"),
-        help: "A file for the log, in place of standard output; it may be moved away at any time, and a new one begins."
+        help: "Log to this file instead of standard output. A new file is created if it is moved."
     )
     var logFile: String?
 
@@ -181,14 +180,18 @@ struct Serve: AsyncParsableCommand {
 struct FreezeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "freeze",
-        abstract: "Start nothing and send nothing that changes the world, until 'unfreeze'.",
+        abstract: "Block all triggers and all commands that change something, until 'unfreeze'.",
         discussion: """
-            It holds from the next command on, for every run of this store, and outlives every engine. A step that wants to act fails with the \
-            reason, and its runbook goes on from there; what only looks goes on, and a command that runs already is not stopped ('selfheal cancel' does).
+            The freeze applies to every run of this store and survives restarts. A blocked step fails and follows \
+            its failure route. Probes continue. Commands that are already running are not stopped; use 'selfheal \
+            cancel' for that.
             """
     )
 
-    @Option(name: [.customLong("because"), .customLong("comment")], help: "Why; everybody who is held up is told.")
+    @Option(
+        name: [.customLong("because"), .customLong("comment")],
+        help: "The reason, which is shown wherever the freeze blocks something."
+    )
     var because: String
 
     @OptionGroup var configuration: ConfigurationOption
@@ -217,8 +220,8 @@ struct Unfreeze: AsyncParsableCommand {
 struct Why: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "why",
-        abstract: "Say why a runbook did or did not start.",
-        discussion: "Asks the daemon; without a name, about every runbook that it watches."
+        abstract: "Explain why a runbook did or did not start.",
+        discussion: "Needs a running daemon. Without a name, it explains every watched runbook."
     )
 
     @Argument(help: "The runbook's name.")

@@ -15,15 +15,15 @@ import WorldAdapters
 struct Runs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "runs",
-        abstract: "List the runs of the store, the newest first."
+        abstract: "List runs, newest first."
     )
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(parsing: .unconditional, help: "How many, at least 1.")
+    @Option(parsing: .unconditional, help: "The number of runs, at least 1.")
     var limit = 20
 
-    @Option(help: "How the list is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func validate() throws {
@@ -61,22 +61,22 @@ struct Runs: AsyncParsableCommand {
 struct Show: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",
-        abstract: "Tell what a run did, from its journal.",
-        discussion: "The journal is replayed through the same machine that decided the run, so every reason is there."
+        abstract: "Show a run's timeline.",
+        discussion: "The timeline is rebuilt from the journal, and includes the reason for each decision."
     )
 
-    @Argument(help: "The run, or the beginning of its id; without it, the newest.")
+    @Argument(help: "The run's id, or a prefix of it. Defaults to the newest run.")
     var run: String?
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Flag(help: "Leave out what happened inside steps.")
+    @Flag(help: "Leave out the details of each step.")
     var brief = false
 
-    @Flag(help: "Print the time of day, in UTC, in place of the time since the run's start.")
+    @Flag(help: "Print UTC times instead of the time since the run started.")
     var absolute = false
 
-    @Option(help: "How it is printed; json gives the journal's records with what followed from each.")
+    @Option(help: "The output format. JSON has the journal's records and the effects of each.")
     var format = OutputFormat.text
 
     func run() async throws {

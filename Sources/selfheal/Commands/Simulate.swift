@@ -12,20 +12,19 @@ import RunbookYAML
 struct Simulate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
-        abstract: "Rehearse a runbook in virtual time against a pretend cluster.",
+        abstract: "Simulate a runbook against a scenario, in virtual time.",
         discussion: """
-            The rehearsal drives the machine that a live run drives, and reaches no host. The same runbook, scenario and seed \
-            give the same output, byte for byte. Times are counted from the beginning of the scenario.
+            The simulation uses the state machine of live runs and contacts no host. The same runbook, scenario and \
+            seed give the same output. Times count from the start of the scenario.
 
-            What a live engine does around a run (the first gate of a triggered run with 'autonomy: approve', cool-down, limits) is \
-            rehearsed where the scenario has a 'watch'. Locks are not.
+            Start approvals, cooldowns and rate limits are simulated if the scenario has a 'watch'. Locks are not \
+            simulated.
 
-            With --runs it is rehearsed with as many seeds, from --seed on, and the distribution is printed: how often it ends well, how \
-            long it takes, which ways it takes. All cores are used, and the output is the same whatever their number. --svg FILE draws the \
-            distribution as a picture.
+            With --runs, it uses that many seeds from --seed on, and prints the distribution of outcomes, durations \
+            and paths. The output does not depend on the number of cores. --svg FILE draws the distribution.
 
-            Exit status: 0 when every run succeeded or was not needed, no data was harmed, and no quorum or partition is left missing; 1 \
-            otherwise; 2 when asked wrongly.
+            Exit status: 0 if every run succeeded or was not needed, harmed no data, and left no quorum or partition \
+            unavailable; 1 otherwise; 2 for wrong usage.
             """
     )
 
@@ -35,31 +34,31 @@ struct Simulate: AsyncParsableCommand {
     @Option(help: "The scenario's file.")
     var scenario: String
 
-    @Option(parsing: .unconditional, help: "What every length and chance is drawn from.")
+    @Option(parsing: .unconditional, help: "The random seed.")
     var seed: UInt64 = 1
 
-    @Option(name: .customLong("param"), help: "A parameter of the run, as name=value; may be given several times.")
+    @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
-    @Option(name: .customLong("setting"), help: "A setting of the site, as name=value; may be given several times.")
+    @Option(name: .customLong("setting"), help: "A setting, as name=value. Repeatable.")
     var settings: [String] = []
 
     @Option(
         parsing: .unconditional,
-        help: "How many seeds to rehearse with, and to print the distribution of; one shows the timeline."
+        help: "The number of seeds. One prints the timeline, and more print the distribution."
     )
     var runs = 1
 
-    @Option(parsing: .unconditional, help: "How many cores rehearse at once; all that there are, if it is not said.")
+    @Option(parsing: .unconditional, help: "The number of parallel simulations. Defaults to the number of cores.")
     var jobs: Int?
 
-    @Option(help: "A file for a picture of the distribution.")
+    @Option(help: "Write a chart of the distribution to this file.")
     var svg: String?
 
-    @Option(help: "Another version of the runbook, whose figures are printed beside; --runs says of how many.")
+    @Option(help: "Another version of the runbook to compare with, over --runs seeds.")
     var compare: String?
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     /// Hours of computing; whoever needs more asks for another --seed.

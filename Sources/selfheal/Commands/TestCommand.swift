@@ -12,33 +12,32 @@ import RunbookYAML
 struct TestCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "test",
-        abstract: "Run the tests of runbooks: scenarios, and what must come of them.",
+        abstract: "Run the tests of runbooks.",
         discussion: """
-            A file NAME.test.yaml beside a runbook holds its cases. Each is rehearsed in virtual time with the machine that carries runs \
-            out; no host is reached, and the same files give the same report, byte for byte. The report ends with the transitions of \
-            each runbook that no case walked.
+            A runbook's test cases are in NAME.test.yaml beside it. Each case is simulated in virtual time, without \
+            contacting a host, and the report is deterministic. It ends with the transitions that no case covers.
 
-            Exit status: 0 when every case passed, 1 when one failed (or, with --strict, when a transition was never walked), 2 when a \
-            file could not be used. With --watch it goes on until Ctrl-C.
+            Exit status: 0 if every case passed, 1 if one failed (or, with --strict, if a transition is not \
+            covered), 2 if a file is invalid. With --watch it runs until Ctrl-C.
             """
     )
 
-    @Argument(help: "Files of tests, runbooks that have one beside them, or folders; this folder by default.")
+    @Argument(help: "Test files, runbooks that have one, or directories. Defaults to the current directory.")
     var paths: [String] = []
 
-    @Option(help: "Only cases whose names contain this; then nothing is said of transitions.")
+    @Option(help: "Run only cases whose names contain this text, and do not report coverage.")
     var only: String?
 
-    @Flag(help: "Fail, too, when a transition was never walked and is not excused, or is excused and was walked.")
+    @Flag(help: "Also fail if a transition is neither covered nor excluded, or is both.")
     var strict = false
 
-    @Flag(help: "Show what happened in cases that passed, too.")
+    @Flag(help: "Also show the timelines of cases that passed.")
     var verbose = false
 
-    @Option(help: "A file for a report in the form of JUnit.")
+    @Option(help: "Write a JUnit report to this file.")
     var junit: String?
 
-    @Option(help: "How the report is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     @Flag(help: "Run the tests again whenever one of the files changes.")

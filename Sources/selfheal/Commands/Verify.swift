@@ -13,13 +13,14 @@ import SelfhealConfiguration
 struct Verify: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Prove a runbook's properties on every path, before it runs.",
+        abstract: "Verify a runbook's properties on every path.",
         discussion: """
-            Every state that the runbook can reach in a pretend world is explored, with the machine that carries runs out. No host is \
-            reached. What is found holds within the assumptions that the report states, for clusters of the sizes it states.
+            It explores every state that the runbook can reach in a simulated cluster, and prints a counterexample \
+            for each violated property. No host is contacted. The result holds for the assumptions and cluster sizes \
+            in the report.
 
-            Exit status: 0 when everything is proved within the bounds; 1 when a property is violated or not checked, or the search \
-            reached its limit; 2 when asked wrongly.
+            Exit status: 0 if everything is proved within the bounds; 1 if a property is violated or not checked, or \
+            the search reached its limit; 2 for wrong usage.
             """
     )
 
@@ -29,40 +30,40 @@ struct Verify: ParsableCommand {
     @Option(
         parsing: .unconditional,
         help:
-            "How many faults: nodes that die, lose data, are cut off or come back; commands that fail, hang or end unheard. 1 unless the runbook's 'assume' says another number."
+            "The fault budget: nodes that die, lose data, are cut off or return, and commands that fail, hang or lose their result. Defaults to the runbook's 'assume', then 1."
     )
     var faults: Int?
 
     @Option(
         parsing: .unconditional,
-        help: "How many answers of probes are wrong or do not come; 1 unless 'assume' says another number."
+        help: "The number of wrong or missing probe results. Defaults to 'assume', then 1."
     )
     var lies: Int?
 
-    @Option(parsing: .unconditional, help: "How many times the engine dies; 1 unless 'assume' says another number.")
+    @Option(parsing: .unconditional, help: "The number of engine crashes. Defaults to 'assume', then 1.")
     var crashes: Int?
 
     @Option(
         parsing: .unconditional,
-        help: "How many times a person cancels the run; 0 unless 'assume' says another number."
+        help: "The number of cancellations. Defaults to 'assume', then 0."
     )
     var cancels: Int?
 
-    @Option(help: "What people say at gates, such as granted,denied,expired; all of them unless 'assume' says less.")
+    @Option(help: "The possible results of gates, from granted,denied,expired. Defaults to 'assume', then all.")
     var approvals: String?
 
-    @Option(help: "How many nodes a selection has, as selection=number; may be given several times.")
+    @Option(help: "The size of a selection, as selection=number. Repeatable.")
     var nodes: [String] = []
 
     @Option(
         help:
-            "How nodes may be when the run begins, as selection=up,down,behind,lost,cut or node=down; may be given several times."
+            "Initial states, as selection=up,down,behind,lost,cut or node=down. Repeatable."
     )
     var begin: [String] = []
 
     @Option(
         help:
-            "What programs may print and servers answer, besides nothing and what the runbook compares it with; may be given several times."
+            "A possible command output or response body, besides those that the runbook names. Repeatable."
     )
     var prints: [String] = []
 
@@ -85,25 +86,25 @@ struct Verify: ParsableCommand {
     )
     var fullDisk: String?
 
-    @Option(name: .customLong("param"), help: "A parameter of the run, as name=value; may be given several times.")
+    @Option(name: .customLong("param"), help: "A parameter, as name=value. Repeatable.")
     var parameters: [String] = []
 
-    @Option(name: .customLong("setting"), help: "A setting of the site, as name=value; may be given several times.")
+    @Option(name: .customLong("setting"), help: "A setting, as name=value. Repeatable.")
     var settings: [String] = []
 
     @Option(help: "A configuration whose nodes, labels, ports and settings replace the simulated ones.")
     var config: String?
 
-    @Option(parsing: .unconditional, help: "How many states may be found.")
+    @Option(parsing: .unconditional, help: "The limit on states.")
     var maxStates = 10_000_000
 
-    @Option(parsing: .unconditional, help: "How much memory the search may take, in megabytes.")
+    @Option(parsing: .unconditional, help: "The limit on memory, in megabytes.")
     var memory = 4_096
 
-    @Option(help: "A file for a Mermaid drawing of the first violation.")
+    @Option(help: "Write a Mermaid diagram of the first counterexample to this file.")
     var graph: String?
 
-    @Option(help: "How it is printed.")
+    @Option(help: "The output format.")
     var format = OutputFormat.text
 
     /// As many as a runbook may assume.

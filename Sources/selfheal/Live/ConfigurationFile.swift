@@ -13,13 +13,13 @@ struct ConfigurationLayersOption: ParsableArguments {
     @Option(
         name: .customLong("environment"),
         help:
-            "The environment whose overlay lies upon the configuration, such as production; SELFHEAL_ENVIRONMENT names it too."
+            "The environment whose overrides apply, such as production. Defaults to SELFHEAL_ENVIRONMENT."
     )
     var overlay: String?
 
     @Option(
         name: .customLong("set"),
-        help: "A value above all files, such as monitoring.interval=5s; may be repeated."
+        help: "Override a configuration value, as in monitoring.interval=5s. Repeatable."
     )
     var settings: [String] = []
 
@@ -43,7 +43,7 @@ struct ConfigurationOption: ParsableArguments {
 
     @Option(
         name: .customLong("config"),
-        help: "The configuration's file; SELFHEAL_CONFIG names it too. (default: \(ConfigurationOption.defaultPath))"
+        help: "The configuration file. Overrides SELFHEAL_CONFIG. (default: \(ConfigurationOption.defaultPath))"
     )
     var path: String?
 
