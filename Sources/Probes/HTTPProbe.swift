@@ -21,7 +21,7 @@ package struct HTTPProbe: Hashable, Sendable {
     package var path: String
     /// The name to put into the `Host` header when it is not the address.
     package var host: String?
-    /// Of the whole answer, headers included; a longer body is truncated.
+    /// The maximum size of the response in bytes, including headers; a longer body is truncated.
     package var readLimit: Int
     package var timeout: Duration
 

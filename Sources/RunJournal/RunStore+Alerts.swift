@@ -43,7 +43,7 @@ package struct AlertEnd: Sendable {
     let known: [AlertRow]
     /// By which this very word is known again, where it says nothing of the incident that it is about.
     let delivery: AlertRow?
-    /// The runbooks that accept the subject anew after this, because its sender gives no start time to tell incidents apart.
+    /// The runbooks for which the next alert with this subject counts as new, because the sender gives no start time.
     let reopens: [String]
     let ends: @Sendable (_ began: String) -> Bool
 
