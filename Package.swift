@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A target is the unit of architecture: ARCHITECTURE.md says what each one decides, and arrows point down only.
+// The directories under Sources are the layers that ARCHITECTURE.md describes. A target is named after its directory.
 
 let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
@@ -11,19 +11,75 @@ let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
 ]
 
-/// Wrappers of C mark each place to review with `unsafe`.
-let wrapper: [SwiftSetting] = strict + [.strictMemorySafety()]
+/// The package that provides each external module.
+let externalModules: [String: String] = [
+    "ArgumentParser": "swift-argument-parser",
+    "Crypto": "swift-crypto",
+    "CryptoExtras": "swift-crypto",
+    "GRDB": "GRDB.swift",
+    "GRDBSQLite": "GRDB.swift",
+    "HTTPTypes": "swift-http-types",
+    "Hummingbird": "hummingbird",
+    "HummingbirdCore": "hummingbird",
+    "Logging": "swift-log",
+    "NIOCore": "swift-nio",
+    "NIOHTTP1": "swift-nio",
+    "NIOHTTPTypes": "swift-nio-extras",
+    "NIOHTTPTypesHTTP1": "swift-nio-extras",
+    "NIOPosix": "swift-nio",
+    "Subprocess": "swift-subprocess",
+    "SystemPackage": "swift-system",
+]
 
-func pure(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: strict)
+func dependencies(_ modules: [String]) -> [Target.Dependency] {
+    modules.map { name in externalModules[name].map { .product(name: name, package: $0) } ?? .target(name: name) }
 }
 
-func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .testTarget(
-        name: "\(name)Tests",
-        dependencies: [.target(name: name), "TestSupport"] + dependencies,
+func name(of path: String) -> String {
+    String(path.reversed().prefix { $0 != "/" }.reversed())
+}
+
+func directory(of path: String) -> String {
+    ["Benchmarks/", "Fuzzing/", "Tests/"].contains(where: path.hasPrefix) ? path : "Sources/\(path)"
+}
+
+func module(_ path: String, _ imports: [String] = [], settings: [SwiftSetting] = strict) -> Target {
+    .target(
+        name: name(of: path),
+        dependencies: dependencies(imports),
+        path: directory(of: path),
+        swiftSettings: settings
+    )
+}
+
+/// A module that wraps C code, and marks each place that needs review with `unsafe`.
+func wrapper(_ path: String, _ imports: [String] = []) -> Target {
+    module(path, imports, settings: strict + [.strictMemorySafety()])
+}
+
+func executable(_ path: String, _ imports: [String] = []) -> Target {
+    .executableTarget(
+        name: name(of: path),
+        dependencies: dependencies(imports),
+        path: directory(of: path),
         swiftSettings: strict
     )
+}
+
+func cTarget(_ path: String) -> Target {
+    .target(name: name(of: path), path: directory(of: path))
+}
+
+func cExecutable(_ path: String, libraries: [String] = []) -> Target {
+    .executableTarget(name: name(of: path), path: path, linkerSettings: libraries.map { .linkedLibrary($0) })
+}
+
+func systemLibrary(_ name: String, pkgConfig: String, apt: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/System/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+}
+
+func tests(_ name: String, _ imports: [String] = [], exclude: [String] = []) -> Target {
+    .testTarget(name: name, dependencies: dependencies(imports), exclude: exclude, swiftSettings: strict)
 }
 
 let package = Package(
@@ -34,426 +90,338 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
         .package(url: "https://github.com/groue/GRDB.swift", exact: "7.10.0"),
-        // The HTTP server; its traits would bring a reader of configurations and all of Foundation.
+        // Default traits are turned off where they would link all of Foundation.
         .package(url: "https://github.com/hummingbird-project/hummingbird", exact: "2.28.1", traits: []),
-        // What Hummingbird stands on, and HTTPService names.
         .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
         .package(url: "https://github.com/apple/swift-nio-extras", exact: "1.35.2"),
         .package(url: "https://github.com/apple/swift-http-types", exact: "1.8.0", traits: []),
         .package(url: "https://github.com/apple/swift-log", exact: "1.16.2"),
-        // Without Foundation, which its default trait would bring in.
+        .package(url: "https://github.com/apple/swift-crypto", exact: "4.5.2"),
         .package(url: "https://github.com/swiftlang/swift-subprocess", exact: "1.0.2", traits: []),
         .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
     ],
     targets: [
-        // Pure: no I/O, no clock, no randomness, nothing async, no Foundation.
-        pure("RunVocabulary"),
-        pure("RunbookSource"),
-        pure("CELExpressions"),
-        // Minutes that come again, and what clocks show where.
-        pure("CronCalendar", ["RunVocabulary"]),
-        .target(
-            name: "RunbookYAML",
-            dependencies: ["CLibYAML", "RunbookSource"],
-            swiftSettings: wrapper
+        // Base: primitives, diagnostics, YAML, CEL and cron. Pure.
+        module("Base/RunVocabulary"),
+        module("Base/RunbookSource"),
+        wrapper("Base/RunbookYAML", ["CLibYAML", "RunbookSource"]),
+        module("Base/CELExpressions"),
+        module("Base/CronCalendar", ["RunVocabulary"]),
+
+        // Language: the runbook compiler, the configuration and the language server. Pure.
+        module(
+            "Language/RunbookLanguage",
+            ["CELExpressions", "CronCalendar", "RunVocabulary", "RunbookSource", "RunbookYAML"]
         ),
-        pure("RunPlan", ["RunVocabulary", "RunbookSource", "CELExpressions"]),
-        pure(
-            "RunbookLanguage",
-            ["RunVocabulary", "RunbookSource", "RunbookYAML", "CELExpressions", "CronCalendar"]
+        module(
+            "Language/RunbookCompiler",
+            ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
         ),
-        pure(
-            "RunbookCompiler",
-            ["RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunPlan", "CELExpressions"]
-        ),
-        pure("RunCore", ["RunVocabulary", "RunPlan", "CELExpressions"]),
-        pure(
-            "RunbookEditor",
+        module(
+            "Language/SelfhealConfiguration",
             [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler",
-                "CELExpressions",
+                "CELExpressions", "ClusterWatch", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
-        pure("LanguageServer", ["RunVocabulary", "RunbookSource", "RunbookLanguage", "RunbookEditor"]),
-        pure("CommandReceipts", ["RunVocabulary"]),
-        pure("Doctor", ["RunVocabulary"]),
-        pure(
-            "SelfhealConfiguration",
+        module(
+            "Language/RunbookEditor",
+            ["CELExpressions", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
+        ),
+        module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
+
+        // Core: the plan and the state machines that make every decision. Pure.
+        module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
+        module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
+        module("Core/ClusterWatch", ["CELExpressions", "CronCalendar", "RunCore", "RunPlan", "RunVocabulary"]),
+
+        // Analysis: runs Core without hosts. Pure.
+        module(
+            "Analysis/RunSimulator",
             [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunPlan", "ClusterWatch", "CronCalendar",
-                "CELExpressions", "RunbookLanguage", "RunbookCompiler",
+                "CELExpressions", "ClusterWatch", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "RunbookSource", "RunbookYAML",
+            ]
+        ),
+        module("Analysis/RunVerifier", ["CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]),
+        module(
+            "Analysis/RunbookTesting",
+            ["CELExpressions", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML"]
+        ),
+        module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
+
+        // Runtime: journals events and starts effects.
+        module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
+        module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
+        module("Runtime/RunJournal", ["GRDB", "GRDBSQLite"]),
+        module(
+            "Runtime/SelfhealEngine",
+            [
+                "ClusterWatch", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
+                "LiveProbes", "Notifications", "Probes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
+                "RunVocabulary", "RunbookSource", "SSHClient", "SelfhealConfiguration", "SystemIO",
+            ]
+        ),
+        module(
+            "Runtime/SelfhealDaemon",
+            [
+                "ClusterWatch", "HTTPService", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
 
-        // Proof.
-        pure(
-            "RunSimulator",
+        // Adapters: everything that touches hosts and outside services.
+        wrapper("Adapters/SystemIO", ["RunVocabulary"]),
+        module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
+        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh"]),
+        wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary"]),
+        module(
+            "Adapters/HTTPRequests",
+            ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
+        ),
+        module("Adapters/Notifications", ["CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
+        module("Adapters/Commands/CommandReceipts"),
+        module(
+            "Adapters/Commands/HostCommands",
             [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookCompiler", "RunPlan", "RunCore",
-                "CELExpressions", "SelfhealConfiguration", "ClusterWatch",
+                "CSupervisor", "CommandReceipts", "Doctor", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "RunVocabulary", "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
+            ]
+        ),
+        wrapper("Adapters/Probes/Probes", ["RunVocabulary"]),
+        module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
+        module("Adapters/Probes/ProbeKafka", ["Probes", "RunVocabulary"]),
+        module(
+            "Adapters/Probes/LiveProbes",
+            [
+                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "ProbeKafka",
+                "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
+                "SSHClient", "SecretSources", "SystemIO",
+            ]
+        ),
+        module("Adapters/Doctor/Doctor", ["RunVocabulary"]),
+        module(
+            "Adapters/Doctor/DoctorChecks",
+            [
+                "Doctor", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources", "Subprocess",
+                "SystemPackage",
             ]
         ),
 
-        // Decides what the daemon watches, starts and holds back.
-        pure("ClusterWatch", ["RunVocabulary", "RunPlan", "RunCore", "CELExpressions", "CronCalendar"]),
-        pure(
-            "RunbookTesting",
-            ["RunVocabulary", "RunbookSource", "RunbookYAML", "RunPlan", "RunSimulator", "CELExpressions"]
-        ),
-
-        pure("RunReplay", ["RunVocabulary", "RunPlan", "RunCore"]),
-        pure("RunVerifier", ["RunVocabulary", "RunPlan", "RunCore", "RunSimulator", "CELExpressions"]),
-
-        // Ports: what the executor needs and the world implements.
-        pure("RunPorts", ["RunVocabulary", "RunPlan", "RunCore"]),
-
-        // World: one target per way of touching something.
-        .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-        .systemLibrary(name: "CLibcurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
-        .systemLibrary(name: "CLibssh", pkgConfig: "libssh", providers: [.apt(["libssh-dev"])]),
-        .systemLibrary(name: "CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CLinux"),
-        .target(name: "Probes", dependencies: ["CLinux", "RunVocabulary"], swiftSettings: wrapper),
-        .target(name: "ProbeZooKeeper", dependencies: ["Probes", "RunVocabulary"], swiftSettings: strict),
-        .target(name: "ProbeKafka", dependencies: ["Probes", "RunVocabulary"], swiftSettings: strict),
-        .target(
-            name: "SSHClient",
-            dependencies: ["CLibssh", "CLibcrypto", "CLinux", "RunVocabulary"],
-            swiftSettings: wrapper
-        ),
-        .target(name: "CurlTransfer", dependencies: ["CLibcurl", "RunVocabulary"], swiftSettings: wrapper),
-
-        // Runtime: does what the core decided, in the order the journal allows.
-        .target(
-            name: "RunJournal",
-            dependencies: [
-                "RunVocabulary", .product(name: "GRDB", package: "GRDB.swift"),
-                .product(name: "GRDBSQLite", package: "GRDB.swift"),
-            ],
-            swiftSettings: strict
-        ),
-        .target(name: "ControlSocket", dependencies: ["RunVocabulary"], swiftSettings: wrapper),
-        .target(
-            name: "HTTPService",
-            dependencies: [
-                .product(name: "HummingbirdCore", package: "hummingbird"),
-                .product(name: "HTTPTypes", package: "swift-http-types"),
-                .product(name: "Logging", package: "swift-log"),
-                .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOHTTPTypes", package: "swift-nio-extras"),
-                .product(name: "NIOHTTPTypesHTTP1", package: "swift-nio-extras"),
-                .product(name: "NIOPosix", package: "swift-nio"),
-            ],
-            swiftSettings: strict
-        ),
-        .target(name: "Notifications", dependencies: ["CurlTransfer", "RunVocabulary"], swiftSettings: strict),
-        .target(
-            name: "RunExecutor",
-            dependencies: ["RunVocabulary", "RunPlan", "RunCore", "RunPorts", "CELExpressions"],
-            swiftSettings: strict
-        ),
-
-        // Where the ports meet the world.
-        // The process that starts commands on the engine's own machine, and outlives the engine.
-        .target(name: "CSupervisor"),
-        // The pages that the program explains its diagnostics with.
-        .target(name: "CPages"),
-        .target(
-            name: "WorldAdapters",
-            dependencies: [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "CommandReceipts", "CSupervisor", "SSHClient",
-                "Probes",
-                "ProbeZooKeeper", "ProbeKafka", "Notifications", "CurlTransfer", "RunJournal", "Doctor",
-                "RunExecutor", "CELExpressions",
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "SystemPackage", package: "swift-system"),
-            ],
-            swiftSettings: strict
-        ),
-
-        // The engine of one store: its runs, and the operators who talk to it.
-        .target(
-            name: "SelfhealEngine",
-            dependencies: [
-                "ClusterWatch", "CronCalendar",
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunExecutor", "RunJournal", "ControlSocket",
-                "RunbookSource", "SelfhealConfiguration", "WorldAdapters", "Notifications", "CurlTransfer", "Probes",
-                "SSHClient",
-            ],
-            swiftSettings: strict
-        ),
-
-        // Brokers that answer by a script: one for each test, or those of the practice cluster.
-        .target(name: "PracticeBrokers", swiftSettings: strict),
-
-        // The practice cluster.
-        .target(
-            name: "PracticeCluster",
-            dependencies: ["CLinux", "RunVocabulary", "Probes", "ProbeZooKeeper", "PracticeBrokers"],
-            swiftSettings: strict
-        ),
-
-        // Watches, and starts what the watch decides.
-        .target(
-            name: "SelfhealDaemon",
-            dependencies: [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunJournal", "SelfhealConfiguration",
-                "WorldAdapters",
-                "ClusterWatch", "SelfhealEngine", "HTTPService", "Notifications",
-            ],
-            swiftSettings: strict
-        ),
-
-        // Surface: parses input, shows output, decides nothing.
-        .executableTarget(
-            name: "selfheal",
-            dependencies: [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler", "RunPlan",
-                "RunCore", "RunSimulator", "RunbookTesting", "RunVerifier", "RunReplay", "RunPorts", "RunExecutor",
-                "RunJournal", "ControlSocket", "Notifications",
-                "Probes", "ProbeZooKeeper", "SSHClient", "CurlTransfer", "CommandReceipts", "SelfhealConfiguration",
-                "PracticeCluster", "PracticeBrokers", "CELExpressions", "WorldAdapters", "SelfhealEngine", "Doctor",
-                "RunbookEditor",
-                "LanguageServer", "ClusterWatch", "SelfhealDaemon", "CPages",
-                .product(name: "Subprocess", package: "swift-subprocess"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            swiftSettings: strict
-        ),
-
-        // Benchmarks: the engine beside the bare baseline that `scripts/bench` measures it against.
-        .executableTarget(
-            name: "EngineBenchmark",
-            dependencies: [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler", "RunPlan",
-                "RunCore", "RunPorts", "RunExecutor", "RunJournal", "WorldAdapters", "SSHClient",
-            ],
-            path: "Benchmarks/EngineBenchmark",
-            swiftSettings: strict
-        ),
-        // What an author waits for: a check, and the answer to a key press.
-        .executableTarget(
-            name: "AuthoringBenchmark",
-            dependencies: [
-                "RunVocabulary", "RunPlan", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler",
-                "RunbookEditor", "LanguageServer",
-            ],
-            path: "Benchmarks/AuthoringBenchmark",
-            swiftSettings: strict
-        ),
-        // The verifier's store and queue on a protocol that other model checkers have too, and whole proofs on one core.
-        .executableTarget(
-            name: "CheckerBenchmark",
-            dependencies: ["RunVocabulary", "RunPlan", "RunbookCompiler", "RunVerifier"],
-            path: "Benchmarks/CheckerBenchmark",
-            swiftSettings: strict
-        ),
-        // Simulated hours and rehearsals per second.
-        .executableTarget(
-            name: "RehearsalBenchmark",
-            dependencies: [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookCompiler", "RunPlan", "RunSimulator",
-            ],
-            path: "Benchmarks/RehearsalBenchmark",
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "ExpressionBenchmark",
-            dependencies: ["CELExpressions"],
-            path: "Benchmarks/ExpressionBenchmark",
-            swiftSettings: strict
-        ),
-        // What strangers' bytes go through: replays files, or is driven by libFuzzer (`make fuzz`).
-        .target(
-            name: "HostileCorpus",
-            dependencies: [
-                "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler", "RunPlan", "CELExpressions",
-            ],
-            path: "Fuzzing/HostileCorpus",
-            swiftSettings: strict
-        ),
-        .executableTarget(
-            name: "RunbookFuzzer",
-            dependencies: ["HostileCorpus"],
-            path: "Fuzzing/RunbookFuzzer",
-            swiftSettings: strict
-        ),
-        // What looking at a cluster costs, beside the barest loop that asks the same.
-        .executableTarget(
-            name: "WatchBenchmark",
-            dependencies: [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunPlan", "RunCore", "RunPorts", "ClusterWatch",
-                "Probes",
-                "ProbeZooKeeper", "SelfhealConfiguration", "SelfhealEngine", "SelfhealDaemon",
-            ],
-            path: "Benchmarks/WatchBenchmark",
-            swiftSettings: strict
-        ),
-        .executableTarget(name: "ProbeFloor", path: "Benchmarks/ProbeFloor"),
-        .executableTarget(
-            name: "FleetFloor",
-            path: "Benchmarks/FleetFloor",
-            linkerSettings: [.linkedLibrary("ssh")]
-        ),
-        .executableTarget(
-            name: "JournalFloor",
-            path: "Benchmarks/JournalFloor",
-            linkerSettings: [.linkedLibrary("sqlite3")]
-        ),
-
-        .target(
-            name: "TestSupport",
-            dependencies: ["RunbookSource", "PracticeBrokers"],
-            path: "Sources/TestSupport",
-            swiftSettings: strict
-        ),
-        // Fakes of the ports, and hosts that keep a ledger.
-        .target(
-            name: "RunTestSupport",
-            dependencies: [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunbookSource", "RunbookYAML", "RunbookLanguage",
-                "RunbookCompiler",
-            ],
-            path: "Sources/RunTestSupport",
-            swiftSettings: strict
-        ),
-        tests("RunVocabulary"),
-        tests("RunbookSource"),
-        tests("CELExpressions"),
-        tests("CronCalendar", ["RunVocabulary"]),
-        tests("RunbookYAML", ["RunbookSource"]),
-        tests(
-            "RunPlan",
-            ["RunVocabulary", "CELExpressions", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler"]
-        ),
-        tests("RunbookLanguage", ["RunVocabulary", "RunbookSource", "RunbookYAML"]),
-        tests(
-            "RunbookCompiler",
-            ["RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunPlan", "CELExpressions"]
-        ),
-        tests(
-            "RunCore",
+        // Server: the control socket and HTTP.
+        wrapper("Server/ControlSocket"),
+        module(
+            "Server/HTTPService",
             [
-                "RunVocabulary", "RunPlan", "CELExpressions", "RunbookSource", "RunbookYAML", "RunbookLanguage",
-                "RunbookCompiler", "RunTestSupport",
+                "HTTPTypes", "HummingbirdCore", "Logging", "NIOCore", "NIOHTTP1", "NIOHTTPTypes", "NIOHTTPTypesHTTP1",
+                "NIOPosix",
+            ]
+        ),
+
+        // CLI: parses arguments and prints results.
+        executable(
+            "CLI/selfheal",
+            [
+                "ArgumentParser", "CELExpressions", "CPages", "ClusterWatch", "CurlTransfer", "Doctor", "DoctorChecks",
+                "HostCommands", "LanguageServer", "LiveProbes", "Notifications", "PracticeBrokers", "PracticeCluster",
+                "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator", "RunVerifier",
+                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon",
+                "SelfhealEngine", "Subprocess", "SystemIO",
+            ]
+        ),
+        module("CLI/PracticeCluster", ["PracticeBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
+        module("CLI/PracticeBrokers"),
+
+        // System: C code and system libraries.
+        systemLibrary("CLibYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
+        systemLibrary("CLibcurl", pkgConfig: "libcurl", apt: "libcurl4-openssl-dev"),
+        systemLibrary("CLibssh", pkgConfig: "libssh", apt: "libssh-dev"),
+        systemLibrary("CLibcrypto", pkgConfig: "libcrypto", apt: "libssl-dev"),
+        .systemLibrary(name: "CLinux", path: "Sources/System/CLinux"),
+        cTarget("System/CSupervisor"),
+        cTarget("System/CPages"),
+
+        // Benchmarks, and the C programs that they are compared with.
+        executable(
+            "Benchmarks/EngineBenchmark",
+            [
+                "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SSHClient", "SelfhealEngine", "SystemIO",
+            ]
+        ),
+        executable(
+            "Benchmarks/AuthoringBenchmark",
+            [
+                "LanguageServer", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookYAML",
+            ]
+        ),
+        executable("Benchmarks/CheckerBenchmark", ["RunPlan", "RunVerifier", "RunVocabulary", "RunbookCompiler"]),
+        executable(
+            "Benchmarks/RehearsalBenchmark",
+            ["RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookSource", "RunbookYAML"]
+        ),
+        executable("Benchmarks/ExpressionBenchmark", ["CELExpressions"]),
+        executable(
+            "Benchmarks/WatchBenchmark",
+            [
+                "ClusterWatch", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine",
+            ]
+        ),
+        cExecutable("Benchmarks/ProbeFloor"),
+        cExecutable("Benchmarks/FleetFloor", libraries: ["ssh"]),
+        cExecutable("Benchmarks/JournalFloor", libraries: ["sqlite3"]),
+
+        // Fuzzing.
+        module(
+            "Fuzzing/HostileCorpus",
+            ["CELExpressions", "RunPlan", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
+        ),
+        executable("Fuzzing/RunbookFuzzer", ["HostileCorpus"]),
+
+        // Tests. Those that depend on `selfheal` run the program.
+        module("Tests/Support/TestSupport", ["PracticeBrokers", "RunbookSource"]),
+        module(
+            "Tests/Support/RunTestSupport",
+            ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
+        ),
+        tests(
+            "AdapterTests",
+            [
+                "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
+                "HostCommands", "LiveProbes", "PracticeBrokers", "Probes", "RunCore", "RunJournal", "RunPlan",
+                "RunPorts", "RunVocabulary", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+            ]
+        ),
+        tests("CELExpressionsTests", ["CELExpressions"]),
+        tests(
+            "ClusterWatchTests",
+            ["CELExpressions", "ClusterWatch", "CronCalendar", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+        ),
+        tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
+        tests(
+            "CompatibilityTests",
+            [
+                "ClusterWatch", "RunCore", "RunJournal", "RunPlan", "RunTestSupport", "RunVocabulary", "SelfhealEngine",
+                "selfheal",
+            ],
+            exclude: ["Fixtures"]
+        ),
+        tests("ControlSocketTests", ["ControlSocket"]),
+        tests("CronCalendarTests", ["CronCalendar", "RunVocabulary"]),
+        tests("CurlTransferTests", ["CurlTransfer", "RunVocabulary", "TestSupport"]),
+        tests("DoctorTests", ["Doctor", "RunVocabulary"]),
+        tests(
+            "EngineSimulationTests",
+            [
+                "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunReplay", "RunSimulator", "RunVocabulary",
+                "RunbookCompiler", "RunbookSource", "RunbookYAML",
+            ]
+        ),
+        tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
+        tests("IntegrationTests", ["TestSupport", "selfheal"]),
+        tests(
+            "LanguageServerTests",
+            ["LanguageServer", "RunVocabulary", "RunbookEditor", "RunbookSource", "RunbookYAML"]
+        ),
+        tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunVocabulary", "TestSupport"]),
+        tests("PracticeBrokersTests", ["PracticeBrokers", "ProbeKafka", "Probes", "TestSupport"]),
+        tests("PracticeClusterTests", ["PracticeCluster", "ProbeZooKeeper"]),
+        tests("ProbeKafkaTests", ["PracticeBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
+        tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "TestSupport"]),
+        tests("ProbesTests", ["Probes", "RunVocabulary", "TestSupport"]),
+        tests(
+            "RunCoreTests",
+            [
+                "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "RunbookSource", "TestSupport",
             ]
         ),
         tests(
-            "RunbookEditor",
-            [
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler", "CELExpressions",
-                "HostileCorpus",
-            ]
+            "RunExecutorTests",
+            ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
         ),
-        tests("LanguageServer", ["RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookEditor"]),
-        tests("CommandReceipts", ["RunVocabulary"]),
-        tests("Doctor", ["RunVocabulary"]),
+        tests("RunJournalTests", ["RunJournal"]),
+        tests("RunPlanTests", ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource"]),
+        tests("RunReplayTests", ["RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]),
         tests(
-            "SelfhealConfiguration",
-            ["RunbookSource", "RunbookYAML", "RunPlan", "RunVocabulary", "CronCalendar"]
-        ),
-        tests(
-            "RunSimulator",
+            "RunSimulatorTests",
             [
-                "RunCore", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage",
-                "RunbookCompiler", "CELExpressions",
+                "CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler",
+                "RunbookSource", "RunbookYAML", "TestSupport",
             ]
         ),
         tests(
-            "RunbookTesting",
+            "RunVerifierTests",
             [
-                "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML", "RunbookLanguage",
-                "RunbookCompiler",
+                "RunCore", "RunPlan", "RunSimulator", "RunTestSupport", "RunVerifier", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+            ]
+        ),
+        tests("RunVocabularyTests", ["RunVocabulary"]),
+        tests(
+            "RunbookCompilerTests",
+            [
+                "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
+                "TestSupport",
             ]
         ),
         tests(
-            "RunVerifier",
+            "RunbookEditorTests",
+            ["HostileCorpus", "RunbookCompiler", "RunbookEditor", "RunbookSource", "RunbookYAML", "TestSupport"]
+        ),
+        tests(
+            "RunbookLanguageTests",
+            ["RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]
+        ),
+        tests("RunbookSourceTests", ["RunbookSource", "TestSupport"]),
+        tests(
+            "RunbookTestingTests",
             [
-                "RunTestSupport", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
-                "RunbookLanguage",
-                "RunbookCompiler", "CELExpressions", "RunSimulator",
+                "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "TestSupport",
             ]
         ),
-        tests("RunReplay", ["RunVocabulary", "RunPlan", "RunCore", "RunExecutor", "RunPorts", "RunTestSupport"]),
-        // The real engine in seeded worlds, ended wherever it can end.
-        .testTarget(
-            name: "EngineSimulationTests",
-            dependencies: [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunExecutor", "RunReplay", "RunSimulator",
-                "RunbookSource", "RunbookYAML", "RunbookCompiler",
-            ],
-            swiftSettings: strict
-        ),
-        tests("ClusterWatch", ["RunVocabulary", "RunPlan", "RunCore", "RunTestSupport", "CronCalendar"]),
-        tests("Probes", ["CLinux", "RunVocabulary"]),
-        tests("ProbeZooKeeper", ["Probes", "RunVocabulary"]),
-        tests("ProbeKafka", ["Probes", "PracticeBrokers", "RunVocabulary"]),
-        tests("SSHClient", ["RunVocabulary"]),
-        tests("CurlTransfer", ["RunVocabulary"]),
-        tests("RunJournal", ["RunVocabulary"]),
-        tests("ControlSocket"),
-        tests("Notifications", ["CurlTransfer", "RunVocabulary"]),
-        tests("RunExecutor", ["RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunTestSupport"]),
+        tests("RunbookYAMLTests", ["RunbookSource", "RunbookYAML", "TestSupport"]),
+        tests("SSHClientTests", ["RunVocabulary", "SSHClient", "TestSupport"]),
         tests(
-            "WorldAdapters",
+            "SchemaTests",
             [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunJournal", "SSHClient", "CurlTransfer", "Doctor",
-                "Probes", "CELExpressions", "PracticeBrokers",
+                "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),
         tests(
-            "SelfhealEngine",
+            "SelfhealConfigurationTests",
             [
-                "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunTestSupport", "RunbookSource", "RunbookYAML",
-                "SelfhealConfiguration", "WorldAdapters", "RunJournal", "ControlSocket", "ClusterWatch",
+                "ClusterWatch", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SelfhealConfiguration", "TestSupport",
             ]
         ),
-        tests("HTTPService"),
         tests(
-            "SelfhealDaemon",
+            "SelfhealDaemonTests",
             [
                 "CELExpressions", "ClusterWatch", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
                 "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration",
-                "SelfhealEngine",
+                "SelfhealDaemon", "SelfhealEngine", "TestSupport",
             ]
         ),
-        tests("PracticeCluster", ["Probes", "ProbeZooKeeper"]),
-        tests("PracticeBrokers", ["Probes", "ProbeKafka"]),
-        .testTarget(
-            name: "SchemaTests",
-            dependencies: [
-                "TestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "RunPlan", "RunbookLanguage",
-                "RunbookCompiler", "SelfhealConfiguration", "RunSimulator", "RunbookTesting",
-            ],
-            swiftSettings: strict
+        tests(
+            "SelfhealEngineTests",
+            [
+                "ClusterWatch", "ControlSocket", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "TestSupport",
+            ]
         ),
-        .testTarget(
-            name: "TidyTests",
-            dependencies: ["TestSupport", "RunbookSource", "RunbookYAML", "RunbookLanguage", "RunbookCompiler"],
-            swiftSettings: strict
-        ),
-        // Stores and interfaces of released versions.
-        .testTarget(
-            name: "CompatibilityTests",
-            dependencies: [
-                "selfheal", "RunVocabulary", "RunPlan", "RunCore", "RunJournal", "RunTestSupport", "WorldAdapters",
-                "ClusterWatch",
-            ],
-            exclude: ["Fixtures"],
-            swiftSettings: strict
-        ),
-        // On the program itself, so that it is there, and on nothing inside it.
-        .testTarget(
-            name: "IntegrationTests",
-            dependencies: ["TestSupport", "selfheal"],
-            swiftSettings: strict
-        ),
+        tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),
     ],
     swiftLanguageModes: [.v6]
 )
 
-// `scripts/test NAME …` compiles the tests that it runs, and no others: all of them take minutes.
+// `scripts/test NAME …` compiles only the named test targets, because compiling all of them takes minutes.
 if let names = Context.environment["SELFHEAL_TESTS"] {
     package.targets.removeAll { $0.type == .test && !names.split(separator: " ").contains(Substring($0.name)) }
 }

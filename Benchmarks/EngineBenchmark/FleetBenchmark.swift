@@ -2,6 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import HostCommands
+import LiveProbes
 import RunCore
 import RunExecutor
 import RunJournal
@@ -9,8 +11,9 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 import SSHClient
+import SelfhealEngine
 import Synchronization
-import WorldAdapters
+import SystemIO
 
 /// `true` on many hosts, several times each, with more and more around it: the exchange alone, a receipt, a journaled run.
 ///

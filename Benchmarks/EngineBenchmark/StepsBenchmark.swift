@@ -8,7 +8,8 @@ import RunJournal
 import RunPlan
 import RunPorts
 import RunVocabulary
-import WorldAdapters
+import SelfhealEngine
+import SystemIO
 
 /// Carries runs of trivial steps to their end, each event durable before what follows from it is done.
 ///

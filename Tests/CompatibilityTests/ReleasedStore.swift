@@ -7,7 +7,6 @@ import RunJournal
 import RunPlan
 import RunVocabulary
 import Testing
-import WorldAdapters
 
 /// A temporary copy of a store that the released commit wrote.
 ///

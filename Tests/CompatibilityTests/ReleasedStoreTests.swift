@@ -6,8 +6,8 @@ import RunCore
 import RunJournal
 import RunPlan
 import RunVocabulary
+import SelfhealEngine
 import Testing
-import WorldAdapters
 
 /// Stores of the released commit open, replay and continue in the current build.
 @Suite(.serialized) struct ReleasedStoreTests {

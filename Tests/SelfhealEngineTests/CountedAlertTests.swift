@@ -8,7 +8,6 @@ import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration
 import Testing
-import WorldAdapters
 
 @testable import SelfhealEngine
 

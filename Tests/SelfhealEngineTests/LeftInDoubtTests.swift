@@ -12,8 +12,8 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
+import SystemIO
 import Testing
-import WorldAdapters
 
 /// What a run left in doubt outlives it: in the list of runs, for who settles it, and for the next run.
 @Suite struct LeftInDoubtTests {

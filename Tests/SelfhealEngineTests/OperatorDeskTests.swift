@@ -5,8 +5,8 @@ import RunCore
 import RunTestSupport
 import RunVocabulary
 import SelfhealEngine
+import SystemIO
 import Testing
-import WorldAdapters
 
 /// Who may say what, and what they are told.
 @Suite struct OperatorDeskTests {

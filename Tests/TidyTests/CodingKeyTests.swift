@@ -111,7 +111,7 @@ import Testing
     }
 
     private static func files() throws -> [Repository.File] {
-        try self.modules.flatMap { try Repository.swiftFiles(under: "Sources/\($0)") }
+        try self.modules.flatMap { try Repository.swiftFiles(ofModule: $0) }
     }
 
     @Test func `every stored type has explicit coding keys`() throws {

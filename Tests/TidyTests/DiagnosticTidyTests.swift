@@ -60,9 +60,9 @@ import Testing
     }
 
     @Test func `the program has every page in it`() throws {
-        let list = try Repository.file("Sources/CPages/pages.c").text
+        let list = try Repository.file("Sources/System/CPages/pages.c").text
         let lines = try Repository.names(in: "docs/diagnostics").sorted().map {
-            "#embed \"../../docs/diagnostics/\($0)\" suffix(, 0,)\n"
+            "#embed \"../../../docs/diagnostics/\($0)\" suffix(, 0,)\n"
         }
         #expect(list.contains("{\n\(lines.joined())};"), "pages.c lists every page of docs/diagnostics, in order")
     }

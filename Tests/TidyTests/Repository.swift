@@ -33,6 +33,15 @@ enum Repository {
         try self.paths(under: folder).filter { $0.hasSuffix(".swift") }.map { try self.file($0) }
     }
 
+    /// The Swift files of a module, in whichever layer it is.
+    static func swiftFiles(ofModule module: String) throws -> [File] {
+        let paths = try self.paths(under: "Sources").filter { $0.contains("/\(module)/") && $0.hasSuffix(".swift") }
+        guard !paths.isEmpty else {
+            throw CocoaError(.fileNoSuchFile, userInfo: [NSFilePathErrorKey: module])
+        }
+        return try paths.map { try self.file($0) }
+    }
+
     /// All files that are text.
     static func textFiles() throws -> [File] {
         try self.paths(under: "").compactMap { path in

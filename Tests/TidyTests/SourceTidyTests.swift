@@ -16,7 +16,7 @@ import Testing
     @Test(arguments: pure)
     func `a pure module imports nothing that can reach the world`(module: String) throws {
         let worldly = /^\s*(\w+ )?import (Foundation\w*|Dispatch|Glibc|Musl|NIO\w*|CLinux|CLib\w+)\b/
-        for file in try Repository.swiftFiles(under: "Sources/\(module)") {
+        for file in try Repository.swiftFiles(ofModule: module) {
             for (number, line) in file.lines where line.contains("import ") && line.contains(worldly) {
                 Issue.record("\(file.path):\(number): \(module) is pure; this belongs in a driver")
             }
@@ -28,7 +28,7 @@ import Testing
         let impure = [
             "Task {", "Date()", ".random(", "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator",
         ]
-        for file in try Repository.swiftFiles(under: "Sources/\(module)") {
+        for file in try Repository.swiftFiles(ofModule: module) {
             for (number, line) in file.lines where impure.contains(where: { line.contains($0) }) {
                 if !line.contains(/^\s*\/\//) {
                     Issue.record("\(file.path):\(number): time and chance come into \(module) as arguments")
@@ -42,7 +42,7 @@ import Testing
         ("CLibYAML", "RunbookYAML"),
     ])
     func `a C library is imported by its wrapper alone`(library: String, wrapper: String) throws {
-        for file in try Repository.swiftFiles(under: "Sources") where !file.path.hasPrefix("Sources/\(wrapper)/") {
+        for file in try Repository.swiftFiles(under: "Sources") where !file.path.contains("/\(wrapper)/") {
             for (number, line) in file.lines where line.contains("import \(library)") {
                 Issue.record("\(file.path):\(number): only \(wrapper) imports \(library)")
             }
@@ -54,7 +54,7 @@ import Testing
         for folder in ["Sources", "Tests", "Benchmarks"] {
             for file in try Repository.swiftFiles(under: folder) {
                 for (number, line) in file.lines where line.contains("import ") && line.contains(library) {
-                    let isAtHome = file.path.hasPrefix("Sources/HTTPService/")
+                    let isAtHome = file.path.hasPrefix("Sources/Server/HTTPService/")
                     if !isAtHome || line.hasPrefix("package ") || line.hasPrefix("public ") {
                         Issue.record("\(file.path):\(number): only HTTPService knows who serves")
                     }
@@ -64,9 +64,7 @@ import Testing
     }
 
     @Test func `nothing prints but the program`() throws {
-        // The mail sink of the tests holds a program in another language.
-        let allowed = ["Sources/selfheal/", "Sources/TestSupport/MailSink.swift"]
-        for file in try Repository.swiftFiles(under: "Sources") where !allowed.contains(where: file.path.hasPrefix) {
+        for file in try Repository.swiftFiles(under: "Sources") where !file.path.hasPrefix("Sources/CLI/selfheal/") {
             for (number, line) in file.lines where line.contains("rint(") || line.contains("dump(") {
                 if line.contains(/(^|[^.\w])(print|debugPrint|dump)\(/), !line.contains(/^\s*\/\//) {
                     Issue.record("\(file.path):\(number): what is to be seen goes through the caller")

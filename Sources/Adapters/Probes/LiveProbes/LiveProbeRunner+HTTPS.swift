@@ -1,0 +1,74 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import HTTPRequests
+import RunPlan
+import RunVocabulary
+
+/// HTTP probes through libcurl, for TLS, credentials and proxies.
+extension LiveProbeRunner {
+    /// As over plain HTTP: the first of the body, no redirect followed.
+    private static let httpsBodyLimit = 64 * 1024
+    /// The statuses with which a proxy reports its own failure to forward a plain HTTP request.
+    private static let proxyStatuses: Set<Int> = [407, 502, 503, 504]
+
+    /// The server's certificate must be vouched for: who it is not, tells nothing.
+    func askHTTPS(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
+        var request = HTTPRequest(url: url, responseLimit: Self.httpsBodyLimit)
+        request.truncatesResponse = true
+        return await self.send(request, in: inventory, timeout) { response in
+            [
+                "status": .int(Int64(response.status)), "problem": .string(""),
+                "body": .string(String(decoding: response.body, as: UTF8.self)),
+            ]
+        }
+    }
+
+    /// Sends a request with the settings of its endpoint; `read` makes facts of the server's response.
+    func send(
+        _ request: HTTPRequest,
+        in inventory: Inventory,
+        _ timeout: Milliseconds,
+        read: (HTTPResponse) -> [String: Fact]
+    ) async -> [String: Fact] {
+        guard let transfer = self.transfer else {
+            return ["problem": .string("'\(request.origin)' cannot be asked from here")]
+        }
+        var request = request
+        let used: [Secret<String>]
+        do {
+            used = try request.apply(inventory.endpoint(for: request.url), secrets: self.secrets)
+        } catch {
+            return ["problem": .string(error.message)]
+        }
+        request.timeout = timeout.duration
+        request.connectTimeout = timeout.duration
+        request.trustedAuthorities = request.trustedAuthorities ?? self.trustedAuthorities
+        let deadline = ContinuousClock.now + timeout.duration
+        let url = WebURL(request.url)
+        var facts: [String: Fact]
+        do throws(TransferError) {
+            let response = try await transfer.perform(request)
+            if request.proxy != .direct, url?.isEncrypted != true, Self.proxyStatuses.contains(response.status) {
+                return ["problem": .string("status \(response.status) for \(request.origin) may come from the proxy")]
+            }
+            facts = read(response)
+            facts["answered"] = .bool(true)
+            facts["latency"] = .span(Milliseconds(response.duration))
+        } catch {
+            var error = error
+            if request.proxy == .direct, let url {
+                error = await self.prober.confirming(error, at: url.host, port: url.port, by: deadline)
+            }
+            facts =
+                switch error.code {
+                case .refused: ["answered": .bool(false), "problem": .string("connection refused")]
+                case .malformedReply: ["answered": .bool(true), "problem": .string("not HTTP: \(error.message)")]
+                case .tooLarge: ["answered": .bool(true), "problem": .string(error.message)]
+                default: ["problem": .string(error.message)]
+                }
+        }
+        return Self.masking(used, in: facts)
+    }
+}

@@ -1,0 +1,144 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ProbeKafka
+import Probes
+import RunCore
+package import RunPlan
+import RunVocabulary
+import SecretSources
+import SystemIO
+
+extension LiveProbeRunner {
+    func askKafka(
+        _ questions: [RunPlan.KafkaQuestion],
+        of node: Node,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        let probe: KafkaProbe
+        do throws(SecretReading.Problem) {
+            guard let found = try self.probe(of: node, asking: questions, in: inventory, timeout) else {
+                return ["problem": .string("\(node.name) has no port 'broker'")]
+            }
+            probe = found
+        } catch {
+            return ["problem": .string("the password for Kafka is not to be had: \(error.message)")]
+        }
+        let asked = Set(questions.compactMap { ProbeKafka.KafkaQuestion(rawValue: $0.rawValue) })
+        let start = ContinuousClock.now
+        var facts = await probe.ask(asked, using: self.prober).facts
+        facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
+        return facts
+    }
+
+    /// How many partitions would refuse writes if the broker went; nothing when that cannot be told.
+    package func partitionsKept(by node: Node, in inventory: Inventory) async -> Int? {
+        let probe = try? self.probe(of: node, asking: [.replication], in: inventory, self.observationTimeout)
+        return await probe?.partitionsKept(using: self.prober)
+    }
+
+    /// Nothing for a node without a port `broker`.
+    private func probe(
+        of node: Node,
+        asking questions: [RunPlan.KafkaQuestion],
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) throws(SecretReading.Problem) -> KafkaProbe? {
+        let port = node.kafkaPortName(asking: questions)
+        guard let endpoint = Self.endpoint(of: node, port: port) else {
+            return nil
+        }
+        var probe = KafkaProbe(
+            endpoint: endpoint,
+            brokerID: node.id.flatMap { Int32(exactly: $0) },
+            clusterID: Self.clusterID(in: inventory, beside: node),
+            timeout: timeout.duration,
+            now: SystemWallClock().now.milliseconds,
+            locate: { Self.locate($0, in: inventory, beside: node) }
+        )
+        let controllers = inventory.nodes.compactMap { other in
+            other.controllerPortName.flatMap { Self.endpoint(of: other, port: $0) }
+        }
+        if !controllers.isEmpty {
+            let access = try self.kafkaAccess(inventory.kafka?.forControllers)
+            probe.controllers = KafkaControllers(endpoints: controllers, access: access)
+        }
+        probe.access =
+            port == node.controllerPortName ? probe.controllers.access : try self.kafkaAccess(inventory.kafka)
+        probe.asksAsController = node.isProbedAsController(asking: questions)
+        probe.zooKeeperQuorum = { await self.zooKeeperQuorum(in: inventory, Milliseconds(timeout.count / 5)) }
+        probe.ledger = self.requests
+        return probe
+    }
+
+    /// Whether ZooKeeper has a quorum: one voter that serves proves it.
+    ///
+    /// `nil` if the configuration lists none, or none answers.
+    private func zooKeeperQuorum(in inventory: Inventory, _ timeout: Milliseconds) async -> Bool? {
+        let voters = inventory.nodes.filter { $0.isVoter && $0.roles.contains("zookeeper") }
+        return await withTaskGroup(of: Fact?.self) { group in
+            for voter in voters {
+                group.addTask { await self.ask(.zookeeper([.srvr]), of: voter, in: inventory, timeout)["serving"] }
+            }
+            var notServing = 0
+            for await serving in group {
+                if serving == .bool(true) {
+                    group.cancelAll()
+                    return true
+                }
+                notServing += serving == .bool(false) ? 1 : 0
+            }
+            // The silent members could have a quorum, but refusing to send costs only two facts.
+            return notServing > 0 ? false : nil
+        }
+    }
+
+    /// The address of another broker: as the configuration says if it knows the id, else as the broker advertises itself.
+    private static func locate(_ broker: KafkaBroker, in inventory: Inventory, beside node: Node) -> KafkaEndpoint? {
+        let known = inventory.nodes.first { other in
+            other.id == Int(broker.id) && !Set(other.roles).isDisjoint(with: node.roles)
+        }
+        if let known, let endpoint = Self.endpoint(of: known) { return endpoint }
+        return UInt16(exactly: broker.port).map { KafkaEndpoint(address: broker.host, port: $0) }
+    }
+
+    /// The one cluster of the configuration; brokers in several datacenters may be several clusters.
+    private static func clusterID(in inventory: Inventory, beside node: Node) -> String? {
+        let alike = inventory.nodes.filter { !Set($0.roles).isDisjoint(with: node.roles) }
+        let isOne = Set(alike.map(\.datacenter)).count == 1
+        return isOne && !inventory.clusterID.isEmpty ? inventory.clusterID : nil
+    }
+
+    private static func endpoint(of node: Node, port: String = "broker") -> KafkaEndpoint? {
+        node.port(named: port).flatMap { UInt16(exactly: $0) }.map { KafkaEndpoint(address: node.host, port: $0) }
+    }
+}
+
+extension KafkaReport {
+    /// The report in the field names of the language; what is not known is left out.
+    var facts: [String: Fact] {
+        var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
+        facts["answered"] = self.answered.map { .bool($0) }
+        facts["serving"] = self.serving.map { .bool($0) }
+        facts["controller"] = self.controller.map { .bool($0) }
+        facts["broker_id"] = self.id.map { .int(Int64($0)) }
+        facts["cluster_id"] = self.clusterID.map { .string($0) }
+        facts["alive_brokers"] = self.brokers.map { .int(Int64($0)) }
+        facts["under_replicated"] = self.underReplicated.map { .int(Int64($0)) }
+        facts["offline"] = self.offline.map { .int(Int64($0)) }
+        facts["at_min_isr"] = self.atMinISR.map { .int(Int64($0)) }
+        facts["under_min_isr"] = self.underMinISR.map { .int(Int64($0)) }
+        facts["reassigning"] = self.reassigning.map { .int(Int64($0)) }
+        facts["offline_replicas"] = self.offlineReplicas.map { .int(Int64($0)) }
+        facts["lagging_replicas"] = self.laggingReplicas.map { .int(Int64($0)) }
+        facts["need_all_replicas"] = self.needAllReplicas.map { .int(Int64($0)) }
+        facts["lag_seconds"] = self.lagSeconds.map { .int($0) }
+        facts["lag_messages"] = self.lagMessages.map { .int($0) }
+        facts["lag_group"] = self.lagGroup.map { .string($0) }
+        facts["quorum_leader"] = self.quorumLeader.map { .int(Int64($0)) }
+        facts["quorum_size"] = self.quorumSize.map { .int(Int64($0)) }
+        facts["synced_voters"] = self.syncedVoters.map { .int(Int64($0)) }
+        return facts
+    }
+}

@@ -1,0 +1,219 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import RunPlan
+import RunVocabulary
+import SecretSources
+
+/// Pods, as the API of Kubernetes tells of them.
+extension LiveProbeRunner {
+    /// A pod is told in some ten thousand bytes.
+    private static let podsBodyLimit = 16 << 20
+
+    func askKubernetes(
+        _ asked: KubernetesQuestion<String>,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        guard let access = inventory.kubernetes else {
+            return ["problem": .string("the configuration does not say where the API is: kubernetes: { url: … }")]
+        }
+        for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesQuestion<String>.isName(name) {
+            return ["problem": .string("Kubernetes has nothing that is called '\(name)'")]
+        }
+        var used: [Secret<String>] = []
+        let base: String
+        do throws(ConfiguredSecrets.Missing) {
+            guard let known = Self.base(of: try self.secrets.unlimited.reveal(access.url, used: &used)) else {
+                return ["problem": Self.invalidBase]
+            }
+            base = known
+        } catch {
+            return ["problem": .string(error.message)]
+        }
+        let pods = "\(base)/api/v1/namespaces/\(asked.namespace)/pods"
+        let url = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(Self.escaped(asked.selector ?? ""))"
+        var request = HTTPRequest(url: url, headers: [HTTPHeader("Accept", "application/json")])
+        request.responseLimit = Self.podsBodyLimit
+        request.trustedAuthorities = access.authorities
+        if let source = access.token {
+            do throws(SecretReading.Problem) {
+                // In a pod the file of a service account may be read by all who are in there.
+                let token = try SecretReading.read(source, evenIfExposed: true).reveal()
+                used.append(Secret(token))
+                request.headers.append(HTTPHeader("Authorization", "Bearer \(token)"))
+            } catch {
+                return ["problem": .string("the token for Kubernetes is not to be had: \(error.message)")]
+            }
+        }
+        let deadline = ContinuousClock.now + timeout.duration
+        var facts = await self.askForJSON(request, in: inventory, timeout) { KubernetesAnswer(asked, $0, $1).facts }
+        if facts["pods"] == .int(0),
+            let problem = await self.doubt(about: asked.namespace, at: base, like: request, in: inventory, by: deadline)
+        {
+            facts = facts.filter { ["answered", "latency"].contains($0.key) }
+            facts["problem"] = .string(problem)
+        }
+        return Self.masking(used, in: facts)
+    }
+
+    /// The reason why a namespace may not exist; `nil` if it does.
+    ///
+    /// The API reports a pod in a mistyped namespace exactly like a deleted pod.
+    private func doubt(
+        about namespace: String,
+        at base: String,
+        like request: HTTPRequest,
+        in inventory: Inventory,
+        by deadline: ContinuousClock.Instant
+    ) async -> String? {
+        func get(_ path: String) async -> JSON? {
+            var request = request
+            request.url = "\(base)/api/v1/\(path)"
+            var answer: JSON?
+            _ = await self.askForJSON(request, in: inventory, Milliseconds(deadline - .now)) { _, json in
+                answer = json
+                return [:]
+            }
+            return answer
+        }
+        let pods = await get("namespaces/\(namespace)/pods?limit=1")?["items"]?.arrayValue
+        if pods?.isEmpty == false { return nil }
+        let answer = await get("namespaces/\(namespace)")
+        if answer?["kind"]?.stringValue == "Namespace" { return nil }
+        if answer?["reason"]?.stringValue == "NotFound" { return "the namespace '\(namespace)' does not exist" }
+        // An account that may list pods here but not everywhere has a RoleBinding here, so the namespace exists.
+        if pods != nil, await get("pods?limit=1")?["reason"]?.stringValue == "Forbidden" { return nil }
+        return "no pod was found, and the namespace '\(namespace)' may not exist; "
+            + "check its name, and allow the account to 'get' it"
+    }
+}
+
+/// What `/api/v1/namespaces/NAME/pods` answers.
+struct KubernetesAnswer {
+    /// Names that are kept of pods which are not ready.
+    private static let nameLimit = 100
+
+    let facts: [String: Fact]
+
+    init(_ asked: KubernetesQuestion<String>, _ status: Int, _ json: JSON) {
+        switch json["kind"]?.stringValue {
+        case "Status": self.facts = Self.refusal(asked, status, json)
+        case "Pod":
+            guard let name = asked.pod, let pod = Pod(json), pod.name == name, pod.namespace == asked.namespace else {
+                self.facts = ["problem": .string("the answer is of another pod, or has another form")]
+                return
+            }
+            self.facts = Self.sum([pod])
+        case "PodList":
+            self.facts = Self.list(asked, json)
+        default:
+            self.facts = ["problem": .string("not Kubernetes: status \(status), and the answer is no pod")]
+        }
+    }
+
+    /// That there is no such pod is an answer; all other refusals say nothing of it.
+    private static func refusal(_ asked: KubernetesQuestion<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
+        let details = json["details"]
+        if status == 404, json["reason"]?.stringValue == "NotFound", let name = asked.pod,
+            details?["kind"]?.stringValue == "pods", details?["name"]?.stringValue == name
+        {
+            return [
+                "ready": .bool(false), "pods": .int(0), "ready_pods": .int(0), "not_ready": .strings([]),
+                "reason": .string("NotFound"), "restarts": .int(0),
+                "problem": .string("there is no pod '\(name)' in '\(asked.namespace)'"),
+            ]
+        }
+        let reason = json["reason"]?.stringValue ?? "status \(status)"
+        return ["problem": .string(MetricText.cut("\(reason): \(json["message"]?.stringValue ?? "no reason given")"))]
+    }
+
+    private static func list(_ asked: KubernetesQuestion<String>, _ json: JSON) -> [String: Fact] {
+        guard asked.pod == nil, let items = json["items"]?.arrayValue else {
+            return ["problem": .string("the answer is no list of the pods that were asked for")]
+        }
+        guard json["metadata"]?["continue"]?.stringValue ?? "" == "" else {
+            return ["problem": .string("the answer is not the whole list of pods")]
+        }
+        let pods = items.compactMap { Pod($0) }
+        guard pods.count == items.count, pods.allSatisfy({ $0.namespace == asked.namespace }) else {
+            return ["problem": .string("the list has something that is no pod of '\(asked.namespace)'")]
+        }
+        // Jobs that are done, and pods that were driven out, stay in the list.
+        return self.sum(pods.filter { !$0.hasEnded })
+    }
+
+    private static func sum(_ pods: [Pod]) -> [String: Fact] {
+        let others = pods.filter { !$0.isReady }
+        var facts: [String: Fact] = [
+            "problem": .string(""), "pods": .int(Int64(pods.count)),
+            "ready_pods": .int(Int64(pods.count - others.count)),
+            "not_ready": .strings(others.prefix(Self.nameLimit).map(\.name)),
+            "reason": .string(others.first?.reason ?? ""),
+            "restarts": .int(pods.reduce(0) { $0 + $1.restarts }),
+        ]
+        guard let first = pods.first else {
+            // A slip in the labels looks the same.
+            facts["problem"] = .string("no pod has these labels")
+            return facts
+        }
+        facts["ready"] = .bool(others.isEmpty)
+        facts["phase"] =
+            pods.allSatisfy { $0.phase == first.phase }
+            ? .string(first.phase) : .unknown("the pods are in several phases")
+        return facts
+    }
+}
+
+/// What matters of a pod.
+private struct Pod {
+    let name: String
+    let namespace: String
+    let phase: String
+    let isReady: Bool
+    /// Why it is not ready, in a word of Kubernetes: `CrashLoopBackOff`.
+    let reason: String
+    let restarts: Int64
+
+    /// Nothing if it has another form.
+    init?(_ json: JSON) {
+        guard let metadata = json["metadata"], let name = metadata["name"]?.stringValue,
+            let namespace = metadata["namespace"]?.stringValue, let status = json["status"],
+            let phase = status["phase"]?.stringValue
+        else {
+            return nil
+        }
+        let condition = status["conditions"]?.arrayValue?.first { $0["type"]?.stringValue == "Ready" }
+        let containers = status["containerStatuses"]?.arrayValue ?? []
+        // Sidecars are init containers too.
+        let initContainers = status["initContainerStatuses"]?.arrayValue ?? []
+        let isLeaving = metadata["deletionTimestamp"]?.stringValue != nil
+        self.name = MetricText.cut(name)
+        self.namespace = namespace
+        self.phase = MetricText.cut(phase)
+        self.isReady = condition?["status"]?.stringValue == "True" && !isLeaving
+        let waiting = containers.compactMap { $0["state"]?["waiting"]?["reason"]?.stringValue }
+        var reasons = isLeaving ? ["Terminating"] : []
+        reasons += initContainers.compactMap(Self.initFailure) + waiting
+        reasons.append(condition?["reason"]?.stringValue ?? phase)
+        self.reason = self.isReady ? "" : MetricText.cut(reasons[0])
+        // A number that is none of a count would add up to nonsense.
+        self.restarts = (initContainers + containers).reduce(0) { sum, container in
+            sum + min(max(0, container["restartCount"]?.intValue ?? 0), Int64(Int32.max))
+        }
+    }
+
+    /// The failure of an init container as kubectl shows it, such as `Init:CrashLoopBackOff`.
+    private static func initFailure(_ container: JSON) -> String? {
+        if let ended = container["state"]?["terminated"], ended["exitCode"]?.intValue != 0 {
+            return "Init:\(ended["reason"]?.stringValue ?? "Error")"
+        }
+        let waiting = container["state"]?["waiting"]?["reason"]?.stringValue
+        return waiting.flatMap { $0 == "PodInitializing" ? nil : "Init:\($0)" }
+    }
+
+    var hasEnded: Bool {
+        self.phase == "Succeeded" || self.phase == "Failed"
+    }
+}

@@ -1,0 +1,254 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import CurlTransfer
+import HostCommands
+import ProbeKafka
+import ProbeZooKeeper
+package import Probes
+package import RunCore
+package import RunPlan
+import RunPorts
+package import RunVocabulary
+package import SSHClient
+
+/// Looks at nodes over sockets, and at their disks over SSH.
+///
+/// A refused connection is a definite answer; a time-out leaves the fact out of the report, with the problem named, and expressions then see it
+/// as unknown.
+package struct LiveProbeRunner: ProbeRunner {
+    /// How many targets are looked at at once.
+    private static let width = Inventory.lookWidth
+    /// Of brokers fewer: what one of them tells of a large cluster is long.
+    private static let brokerWidth = 32
+    let prober: SocketProber
+    let ssh: SSHProbeRunner
+    let kafkaKeys = KafkaKeys()
+    let requests: RequestLedger
+    /// For `https`; without it nobody is asked over TLS.
+    let transfer: CurlTransfer?
+    /// A PEM file of the authorities to trust, in place of the system's.
+    let trustedAuthorities: String?
+    /// Where the system's name servers stand.
+    let resolverFile: String
+    let observationTimeout: Milliseconds
+    /// The values behind the references in monitors, endpoints and probe steps.
+    package var secrets: ConfiguredSecrets
+
+    /// Makes a runner to which a node is unknown that takes longer than the time-out to tell its facts.
+    package init(
+        prober: SocketProber,
+        client: SSHClient,
+        transfer: CurlTransfer? = nil,
+        trustedAuthorities: String? = nil,
+        resolverFile: String = "/etc/resolv.conf",
+        observationTimeout: Milliseconds = Inventory.lookTimeout,
+        requests: RequestLedger = RequestLedger(),
+        secrets: ConfiguredSecrets = ConfiguredSecrets()
+    ) {
+        self.prober = prober
+        self.ssh = SSHProbeRunner(client: client)
+        self.transfer = transfer
+        self.trustedAuthorities = trustedAuthorities
+        self.resolverFile = resolverFile
+        self.observationTimeout = observationTimeout
+        self.requests = requests
+        self.secrets = secrets
+    }
+
+    package var executor: (any TaskExecutor)? { self.prober.executor }
+
+    package func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+        guard !order.targets.isEmpty else {
+            let facts = await self.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
+            return [ProbeReport(target: nil, facts: facts)]
+        }
+        var width = Self.width
+        if case .kafka = order.question { width = Self.brokerWidth }
+        return await self.each(order.targets, atOnce: width) { target in
+            guard let node = inventory[target]?.becoming(order.become) else {
+                return ["problem": .string("\(target) is not in the inventory")]
+            }
+            if case .kafka(let questions) = order.question {
+                return await self.askKafka(questions, of: node, in: inventory, order.timeout)
+            }
+            return await self.ask(order.question, revealing: self.secrets, of: node, in: inventory, order.timeout)
+        }
+    }
+
+    func each(
+        _ targets: [NodeName],
+        atOnce width: Int = Self.width,
+        _ look: @escaping @Sendable (NodeName) async -> [String: Fact]
+    ) async -> [ProbeReport] {
+        if targets.count == 1 {
+            return [ProbeReport(target: targets[0], facts: await look(targets[0]))]
+        }
+        return await withTaskGroup(of: (Int, ProbeReport).self) { group in
+            var reports = [ProbeReport?](repeating: nil, count: targets.count)
+            var next = 0
+            while next < min(width, targets.count) {
+                let index = next
+                group.addTask { (index, ProbeReport(target: targets[index], facts: await look(targets[index]))) }
+                next += 1
+            }
+            while let (index, report) = await group.next() {
+                reports[index] = report
+                if next < targets.count {
+                    let index = next
+                    group.addTask { (index, ProbeReport(target: targets[index], facts: await look(targets[index]))) }
+                    next += 1
+                }
+            }
+            return reports.compactMap { $0 }
+        }
+    }
+
+    // MARK: Questions
+
+    func ask(
+        _ question: ProbeOrder.Question,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        switch (question, node) {
+        case (.tcp(let port), let node?): await self.askTCP(port, of: node, timeout)
+        case (.zookeeper(let questions), let node?):
+            await self.askZooKeeper(questions, of: node, in: inventory, timeout)
+        case (.http(let url, let port, let path), let node):
+            await self.askHTTP(url: url, port: port, path: path, of: node, in: inventory, timeout)
+        case (.tls(let question), let node): await self.askTLS(question, of: node, in: inventory, timeout)
+        case (.prometheus(let question), _): await self.askPrometheus(question, in: inventory, timeout)
+        case (.dns(let question), _): await self.askDNS(question, timeout)
+        case (.jmx(let question), let node): await self.askJMX(question, of: node, in: inventory, timeout)
+        case (.kubernetes(let question), _): await self.askKubernetes(question, in: inventory, timeout)
+        case (.ssh(let words), let node?): await self.askSSH(words, of: node, timeout)
+        case (.kafka, _), (_, nil): ["problem": .string("the probe needs a target")]
+        }
+    }
+
+    private func askTCP(_ name: String, of node: Node, _ timeout: Milliseconds) async -> [String: Fact] {
+        guard let port = node.port(named: name).flatMap({ UInt16(exactly: $0) }) else {
+            return ["problem": .string("\(node.name) has no port '\(name)'")]
+        }
+        let reply = await self.prober.exchange(
+            SocketExchange(address: node.host, port: port, until: .connected, timeout: timeout.duration)
+        )
+        var facts: [String: Fact] = ["latency": .span(Milliseconds(reply.totalDuration))]
+        switch reply.outcome {
+        case .completed:
+            facts["open"] = .bool(true)
+            facts["answered"] = .bool(true)
+            facts["problem"] = .string("")
+        case .refused:
+            facts["open"] = .bool(false)
+            facts["answered"] = .bool(false)
+            facts["problem"] = .string("connection refused")
+        default: facts["problem"] = .string("\(reply.outcome)")
+        }
+        return facts
+    }
+
+    private func askHTTP(
+        url: String?,
+        port: String?,
+        path: String,
+        of node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        let address: String
+        let number: UInt16
+        var asked = path
+        if let url {
+            guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil
+            else {
+                // The address is not repeated: there may be a password in it.
+                return url.hasPrefix("https://") || url.hasPrefix("http://")
+                    ? await self.askHTTPS(url, in: inventory, timeout)
+                    : ["problem": .string("the address begins neither with 'http://' nor with 'https://'")]
+            }
+            (address, number, asked) = (parts.host, parts.port, parts.target)
+        } else {
+            guard let node, let port, let known = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
+                return ["problem": .string("there is no port '\(port ?? "")' to ask")]
+            }
+            let url = "http://\(WebURL.bracketed(node.host)):\(known)\(path)"
+            if path.hasPrefix("/"), inventory.endpoint(for: url) != nil {
+                return await self.askHTTPS(url, in: inventory, timeout)
+            }
+            (address, number) = (node.host, known)
+        }
+        let probe = HTTPProbe(address: address, port: number, path: asked, timeout: timeout.duration)
+        let start = ContinuousClock.now
+        switch await probe.get(using: self.prober) {
+        case .answered(let response):
+            return [
+                "answered": .bool(true),
+                "status": .int(Int64(response.status)),
+                "body": .string(String(decoding: response.body.prefix(64 * 1024), as: UTF8.self)),
+                "latency": .span(Milliseconds(ContinuousClock.now - start)),
+                "problem": .string(""),
+            ]
+        case .malformed(let what): return ["answered": .bool(true), "problem": .string("not HTTP: \(what)")]
+        case .failed(.refused): return ["answered": .bool(false), "problem": .string("connection refused")]
+        case .failed(let outcome): return ["problem": .string("\(outcome)")]
+        }
+    }
+
+    // MARK: ZooKeeper
+
+    private func askZooKeeper(
+        _ questions: [RunPlan.ZooKeeperQuestion],
+        of node: Node,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        guard let probe = ZooKeeperProbe(of: node, in: inventory, timeout: timeout) else {
+            return ["problem": .string("\(node.name) has no port 'client'")]
+        }
+        let asked = Set(questions.compactMap { ProbeZooKeeper.ZooKeeperQuestion(rawValue: $0.rawValue) })
+        let start = ContinuousClock.now
+        var answers: ZooKeeperAnswers
+        let latency: Milliseconds
+        if asked.contains(.diskEpoch) {
+            async let disk = self.readDisk(of: node, timeout)
+            answers = await probe.ask(asked, using: self.prober)
+            latency = Milliseconds(ContinuousClock.now - start)
+            answers.disk = await disk
+        } else {
+            answers = await probe.ask(asked, using: self.prober)
+            latency = Milliseconds(ContinuousClock.now - start)
+        }
+        let others =
+            answers.turnsClientsAway ? ZooKeeperProbe.otherVoters(of: node, in: inventory, timeout: timeout) : []
+        var facts = await probe.report(from: answers, otherVoters: others, using: self.prober).facts
+        facts["latency"] = .span(latency)
+        return facts
+    }
+}
+
+extension ZooKeeperReport {
+    /// The report in the field names of the language; what is not known is left out.
+    var facts: [String: Fact] {
+        var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
+        facts["answered"] = self.answered.map { .bool($0) }
+        facts["serving"] = self.serving.map { .bool($0) }
+        facts["mode"] = self.mode.map { .string($0.name) } ?? (self.serving == false ? .string("") : nil)
+        // There may be transactions behind the end of what could be read: as a rank that number would be a guess.
+        facts["zxid"] =
+            self.isZxidLowerBound
+            ? .unknown("the end of the newest log could not be read") : self.zxid.map { .int($0.rawValue) }
+        facts["epoch"] = self.epoch.map { .int($0) }
+        facts["cluster_id"] = self.clusterID.map { .string($0) }
+        facts["node_count"] = self.nodeCount.map { .int(Int64($0)) }
+        facts["synced_followers"] = self.syncedFollowers.map { .int(Int64($0)) }
+        facts["quorum_size"] = self.quorumSize.map { .int(Int64($0)) }
+        facts["version"] = self.version.map { .string($0) }
+        if self.data != .unknown {
+            facts["data"] = .string(self.data.rawValue)
+        }
+        return facts
+    }
+}

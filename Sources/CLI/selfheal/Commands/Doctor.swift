@@ -1,0 +1,177 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import CurlTransfer
+import Doctor
+import DoctorChecks
+import Glibc
+import HostCommands
+import LiveProbes
+import Probes
+import RunCore
+import RunJournal
+import RunPlan
+import RunPorts
+import RunVocabulary
+import RunbookYAML
+import SSHClient
+import SelfhealConfiguration
+
+struct DoctorCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "doctor",
+        abstract: "Check the libraries, hosts, store and channels, and suggest fixes.",
+        discussion: """
+            It also checks the cluster id in ZooKeeper and the needs of watched runbooks. It changes nothing. \
+            Without a configuration it checks only the libraries.
+
+            Exit status: 0 without problems, 1 with problems, 2 for wrong usage, 3 for an internal failure.
+            """
+    )
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @Option(parsing: .unconditional, help: "The time limit for all hosts together: a duration such as 2m, or seconds.")
+    var timeout = TimeoutArgument(argument: "1m")
+
+    @Option(help: "The output format.")
+    var format = OutputFormat.text
+
+    func validate() throws {
+        try self.timeout.validate(atMost: .minutes(60))
+    }
+
+    func run() async throws {
+        let examination = try await self.examine()
+        switch self.format {
+        case .json: Terminal.output(examination.json(version: Selfheal.version).prettyText)
+        case .text: Terminal.output(ExaminationText(examination, width: Terminal.width(of: STDOUT_FILENO)).text)
+        }
+        if !examination.problems.isEmpty {
+            throw ExitCode.answerIsNo
+        }
+    }
+
+    private func examine() async throws -> Examination {
+        let isThere = access(self.configuration.resolvedPath, F_OK) == 0
+        guard self.configuration.isNamed || isThere else {
+            return Examination(libraries: await Self.libraries())
+        }
+        let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
+        async let libraries = Self.libraries()
+        let outlook = await StoreOutlook.of(
+            folder: configuration.storeFolder,
+            doubtful: RunState.endedInDoubt.rawValue
+        )
+        let freeze = await StoreStanding(configuration: configuration).freeze()
+        async let clusterID = self.clusterID(in: configuration.inventory)
+        async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
+        let hosts = try await self.hosts(configuration)
+        let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
+        var examination = Examination(
+            libraries: await libraries,
+            hosts: hosts.map { HostFinding($0) },
+            store: StoreFinding(StoreFacts(outlook, folder: configuration.storeFolder, freeze: freeze)),
+            channels: await complete + others,
+            clusterID: await clusterID
+        )
+        examination.prerequisites =
+            CredentialCheck.findings(in: configuration.inventory)
+            + ServiceFiles.findings(ofWatching: configuration, incomplete)
+        let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
+        let limit = min(self.timeout.length, .seconds(15))
+        let trial = WatchedTrial(configuration: configuration, unreachable: unreachable, timeout: limit)
+        examination.prerequisites += try await trial.findings()
+        return examination
+    }
+
+    private func clusterID(in inventory: Inventory) async -> Finding? {
+        do {
+            let prober = try SocketProber()
+            let timeout = min(Inventory.lookTimeout, self.timeout.length)
+            let finding = await ClusterIDCheck.finding(in: inventory, using: prober, timeout: timeout)
+            await prober.shutdown()
+            return finding
+        } catch {
+            return Finding("zookeeper", .unknown, "the cluster id was not checked: \(error)")
+        }
+    }
+
+    private func hosts(_ configuration: SelfhealConfiguration) async throws -> [HostFacts] {
+        let client: SSHClient
+        do {
+            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+            client = try SSHClient()
+        } catch {
+            Terminal.say("\(error)")
+            throw ExitCode.weFailed
+        }
+        let visits = HostVisits(client: client, limit: self.timeout.length)
+        let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeFolder)
+        let facts = await visits.visit(configuration.inventory.nodes, family: family)
+        await client.shutDown()
+        return facts
+    }
+
+    private static func libraries() async -> [LibraryFinding] {
+        let loaded = LoadedLibraries(maps: Self.text(of: "/proc/self/maps"))
+        let distribution = Distribution(osRelease: Self.text(of: "/etc/os-release"))
+        let curl = CurlTransfer.libraryVersion
+        let tls = curl?.tls
+        let openssl = tls?.hasPrefix("OpenSSL/") ?? false ? tls.map { String($0.dropFirst("OpenSSL/".count)) } : nil
+        let versions: [(Library, String?, String?)] = [
+            (.libssh, UpstreamVersion(of: SSHClient.libraryVersion)?.description, nil),
+            (.libcurl, curl?.version, tls),
+            (.libyaml, YAMLDocument.libraryVersion, nil),
+            (.sqlite, RunStore.libraryVersion, nil),
+            (.openssl, openssl, nil),
+        ]
+        var findings: [LibraryFinding] = []
+        for (library, version, with) in versions {
+            let package = await loaded.package(of: library)
+            let facts = LibraryFacts(library, version: version, with: with, package: package)
+            findings.append(LibraryFinding(facts, on: distribution))
+        }
+        return findings
+    }
+
+    private static func text(of path: String) -> String {
+        switch TextFile.read(path) {
+        case .success(let bytes): String(decoding: bytes, as: UTF8.self)
+        case .failure: ""
+        }
+    }
+}
+
+extension StoreFacts {
+    init(_ outlook: StoreOutlook, folder: String, freeze: String?) {
+        let state: State =
+            switch outlook.state {
+            case .missing(let nearest, let isWritable): .missing(nearest: nearest, isWritable: isWritable)
+            case .refused(let error): .refused(error.message)
+            case .there(let schema, let runs, let unfinished, let inDoubt):
+                .there(schema: schema, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
+            }
+        self.init(
+            folder: folder,
+            state: state,
+            engine: outlook.engine,
+            freeBytes: outlook.freeBytes,
+            freeze: freeze
+        )
+    }
+}
+
+extension Channel.Kind {
+    /// The kind as the configuration writes it.
+    var word: String {
+        switch self {
+        case .smtp: "smtp"
+        case .webhook: "webhook"
+        case .slack: "slack"
+        case .file: "file"
+        case .console: "console"
+        }
+    }
+}

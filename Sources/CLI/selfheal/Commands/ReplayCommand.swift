@@ -1,0 +1,120 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Glibc
+import RunJournal
+import RunPlan
+import RunReplay
+import RunVocabulary
+import RunbookSource
+import SelfhealConfiguration
+import SelfhealEngine
+
+struct ReplayCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "replay",
+        abstract: "Replay a recorded run, optionally against a changed runbook.",
+        discussion: """
+            The journal is replayed through the state machine of live runs, and each event and decision is printed. \
+            No host is contacted, and the store is not changed.
+
+            With --with, the changed runbook gets the same events. After its first different decision it continues \
+            with the recorded results, and stops when it needs one that was not recorded.
+
+            Exit status: 0 if the decisions are the same, 1 if they differ, 2 for wrong usage, 3 for an internal \
+            failure.
+            """
+    )
+
+    @Argument(help: "The run's id, or a prefix of it.")
+    var run: String
+
+    @Option(name: .customLong("with"), help: "A changed runbook to replay the run against.")
+    var changed: String?
+
+    @Option(
+        name: .customLong("param"),
+        help:
+            "A parameter of the changed runbook, as name=value. Defaults to the run's value, then to the runbook's default."
+    )
+    var parameters: [String] = []
+
+    @OptionGroup var configuration: ConfigurationOption
+
+    @Flag(help: "Print only decisions, without probe results.")
+    var brief = false
+
+    @Option(help: "The output format.")
+    var format = OutputFormat.text
+
+    func validate() throws {
+        guard self.changed != nil || self.parameters.isEmpty else {
+            throw ValidationError("--param is for a changed runbook: name it by --with FILE")
+        }
+    }
+
+    func run() async throws {
+        let plan = try self.changed.map { try RunbookFile.loadOrExit($0) }
+        let recording = try await self.recording()
+        let replay = Replay(recording)
+        guard let plan else {
+            Terminal.output(self.format == .json ? replay.json.prettyText : replay.text(isBrief: self.brief))
+            guard replay.isSame else {
+                throw ExitCode.answerIsNo
+            }
+            return
+        }
+        guard replay.isSame else {
+            Terminal.say("run \(recording.binding.run) cannot be held against another runbook: \(replay.verdict)")
+            throw ExitCode.answerIsNo
+        }
+        let given = try ParameterValues.read(self.parameters, for: plan, carrying: recording.binding)
+        do {
+            let changed = try ChangedReplay(recording, with: plan, parameters: given)
+            Terminal.output(self.format == .json ? changed.json.prettyText : changed.text(isBrief: self.brief))
+            guard changed.parting == nil else {
+                throw ExitCode.answerIsNo
+            }
+        } catch let error as ExitCode {
+            throw error
+        } catch {
+            Terminal.say(EngineError(describing: error).message)
+            throw ExitCode.weFailed
+        }
+    }
+
+    private func recording() async throws -> Recording {
+        let store = try JournalReader.open(try self.configuration.loadForStore())
+        let recording = try await store.reporting { store in
+            let summary = try await store.findRun(self.run)
+            let id = RunID(summary.id)
+            let binding = try await store.binding(of: id)
+            return Recording(binding: binding, events: try await store.events(of: id), outcome: summary.outcome)
+        }
+        guard !recording.events.isEmpty else {
+            Terminal.say("run \(recording.binding.run) has not begun: there is nothing to replay")
+            throw ExitCode.answerIsNo
+        }
+        return recording
+    }
+}
+
+extension ParameterValues {
+    /// Every parameter with the value given, else with the one that the run had, else its default.
+    fileprivate static func read(
+        _ given: [String],
+        for plan: Plan,
+        carrying binding: RunBinding
+    ) throws -> [String: Fact] {
+        var carrying = plan
+        for index in carrying.parameters.indices {
+            let parameter = carrying.parameters[index]
+            let before = binding.plan.parameters.first { $0.name == parameter.name }
+            if let before, before.kind == parameter.kind, let value = binding.parameters[parameter.name] {
+                carrying.parameters[index].defaultValue = value
+            }
+        }
+        return try self.read(given, for: carrying)
+    }
+}

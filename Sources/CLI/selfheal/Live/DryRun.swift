@@ -1,0 +1,189 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ClusterWatch
+import CurlTransfer
+import LiveProbes
+import Probes
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SSHClient
+import SelfhealConfiguration
+import SelfhealEngine
+import SystemIO
+
+/// Runs a runbook's probes and decisions against the real cluster, and prints the commands instead of sending them.
+///
+/// It assumes that approvers agree and that commands succeed, and says so. It stops where the run would read the result of a command,
+/// or probe a cluster that a command would have changed.
+struct DryRun {
+    /// A runbook that loops over probes alone would otherwise never end.
+    private static let eventLimit = 10_000
+    private static let stopAdvice = "a dry run executes no commands; 'selfheal plan' shows every branch"
+
+    let binding: RunBinding
+    let configuration: SelfhealConfiguration
+
+    func run() async throws {
+        try DescriptorLimit.raise(forNodes: self.binding.inventory.nodes.count)
+        let prober = try SocketProber()
+        let client = try SSHClient()
+        let transfer = CurlTransfer()
+        let requests = RequestLedger(storeFolder: self.configuration.storeFolder)
+        let eyes = LiveProbeRunner(
+            prober: prober,
+            client: client,
+            transfer: transfer,
+            requests: requests,
+            secrets: self.configuration.secrets.limited(to: self.binding)
+        )
+        let clock = SystemWallClock()
+        var machine = RunMachine(binding: self.binding)
+        var inbox: [RunEvent] = [.started(at: clock.now)]
+        let probes = AdmissionProbes(eyes, in: self.binding.inventory, timeout: self.configuration.watch.timeout)
+        var walk = Walk(
+            assumed: AssumedResults(in: self.binding.plan),
+            timeline: Timeline(of: self.binding.run),
+            guardRails: await DryRunGuardRails(self.binding, self.configuration, probes: probes, now: clock.now)
+        )
+        for _ in 0..<Self.eventLimit where walk.end == nil {
+            guard !inbox.isEmpty else {
+                guard let moment = machine.wakeAt else {
+                    break
+                }
+                walk.end = walk.didAct ? "it would wait now, on what the act did" : nil
+                if walk.wasRefused {
+                    walk.end = "a guard rail would refuse a command, and the run would wait before it continues"
+                }
+                if walk.end == nil {
+                    await clock.sleep(until: moment)
+                    inbox.append(.clockReached(at: max(moment, clock.now)))
+                }
+                continue
+            }
+            let event = inbox.removeFirst()
+            _ = walk.timeline.lines(for: event)
+            for effect in try machine.handle(event) {
+                if let answer = await self.follow(effect, eyes, clock, &walk) {
+                    inbox += answer
+                }
+            }
+        }
+        await client.shutDown()
+        await transfer.shutdown()
+        await prober.shutdown()
+        let end = walk.end ?? (inbox.isEmpty ? "nothing more would happen" : "stopped after \(Self.eventLimit) events")
+        let gates = walk.gates.map { "'\($0)'" }.joined(separator: ", ")
+        Terminal.output("dry run: \(end)\(gates.isEmpty ? "" : "; all that only if people approve \(gates)")")
+        if !walk.assumed.steps.isEmpty {
+            let steps = walk.assumed.steps.map { "'\($0)'" }.joined(separator: ", ")
+            Terminal.output("not executed, and assumed to succeed: \(steps)")
+        }
+    }
+
+    /// As many votes as the gate needs, of people who could give them.
+    private func approvals(of gate: Gate, at moment: Instant) -> [RunEvent] {
+        (1...gate.needed).map { number in
+            let person = PersonName("somebody-\(number)")
+            let roles = gate.from.compactMap { if case .role(let role) = $0 { role } else { nil } }
+            let named = gate.from.compactMap { if case .person(let name) = $0 { name } else { nil } }
+            let who = roles.isEmpty && number <= named.count ? named[number - 1] : person
+            let vote = Vote(person: who, roles: roles, decision: .granted, digest: gate.digest, comment: "supposed")
+            return .voted(gate.step, vote, at: moment)
+        }
+    }
+
+    private struct Walk {
+        /// The steps whose acts would have been sent.
+        var acted: Set<StepKey> = []
+        /// Whether one of them would have changed the cluster.
+        var didAct = false
+        var assumed: AssumedResults
+        /// Where people would have to agree first.
+        var gates: [String] = []
+        var end: String?
+        var wasRefused = false
+        var timeline: Timeline
+        var guardRails: DryRunGuardRails
+    }
+
+    private func follow(
+        _ effect: RunEffect,
+        _ eyes: LiveProbeRunner,
+        _ clock: SystemWallClock,
+        _ walk: inout Walk
+    ) async -> [RunEvent]? {
+        guard walk.end == nil else {
+            return nil
+        }
+        switch effect {
+        case .probe(let request, let order):
+            guard !walk.didAct else {
+                walk.end = "it would look now at what the act did"
+                return nil
+            }
+            let reports = await eyes.probe(order, in: self.binding.inventory)
+            return [.probed(request, reports: reports, at: clock.now)]
+        case .observe(let request, let nodes):
+            guard !walk.didAct else {
+                walk.end = "it would look now at what the act did"
+                return nil
+            }
+            let reports = await eyes.observe(nodes, in: self.binding.inventory)
+            return [.observed(request, reports: reports, at: clock.now)]
+        case .act(let act):
+            let place = act.target?.text ?? "this machine"
+            let whole = ([act.command.text] + act.setting.details).joined(separator: ", ").printableLines
+            let command = "\(whole)  (\(act.effectClass.rawValue), step \(act.step))"
+            let verdict = await walk.guardRails.judge(act)
+            if case .refused(let reason) = verdict {
+                walk.wasRefused = true
+                Terminal.output("would refuse on \(place): \(command): \(reason)")
+                let report = CommandReport(.notSent(reason: reason))
+                return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
+            }
+            walk.acted.insert(act.step)
+            walk.didAct = walk.didAct || act.effectClass.changesTheWorld
+            Terminal.output("would do on \(place): \(command)")
+            if walk.assumed.isBranching(on: act) {
+                walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
+                return nil
+            }
+            if case .undetermined = verdict {
+                Terminal.output("determined later: whether the guard rails allow this after the earlier commands")
+            }
+            return [
+                .began(act.effect, at: clock.now),
+                .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
+            ]
+        case .tell(let notice):
+            Terminal.output("would tell \(notice.channels.joined(separator: ", ")): \(notice.message)")
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
+            return [.told(notice.id, deliveries: deliveries, at: clock.now)]
+        case .openGate(let gate):
+            let who = gate.from.map(\.text).joined(separator: ", ")
+            Terminal.output("would ask \(gate.needed) of \(who):\n\(gate.message)")
+            walk.gates.append(gate.step.text)
+            Terminal.output("suppose that it is approved: this would follow")
+            return self.approvals(of: gate, at: clock.now)
+        case .finish(let outcome, let reason):
+            walk.end = "the run would end \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+            return nil
+        // It did not succeed: nothing was sent, which has been said.
+        case .note(.left(let step, .succeeded, _)) where walk.acted.contains(step): return nil
+        case .note(let note):
+            if case .entered(let step, _, _) = note, let source = walk.assumed.result(neededBy: step) {
+                walk.end = "stopped at '\(step)': it needs the result of '\(source)', and \(Self.stopAdvice)"
+                return nil
+            }
+            for line in walk.timeline.lines(for: effect, at: clock.now) {
+                Terminal.say(line.text)
+            }
+            return nil
+        case .inquire, .stop, .closeGate: return nil
+        }
+    }
+}

@@ -1,0 +1,147 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ControlSocket
+import Glibc
+import RunCore
+package import RunPlan
+import RunVocabulary
+import RunbookSource
+import SelfhealConfiguration
+import Synchronization
+
+/// A run that a person asked for, on its way to whoever drives it.
+package struct HandedRun: Sendable {
+    package let binding: RunBinding
+    package let source: String
+    package let isAnyway: Bool
+    /// Hears of it until its end, or that it does not begin.
+    package let follower: RunFollower
+}
+
+/// Runs that people ask for while an engine watches.
+extension Engine {
+    func carryOut(_ order: HandOrder, for peer: ControlPeer) async -> ControlReply {
+        let follower = RunFollower()
+        do throws(HandNews.Refusal) {
+            guard let watch = self.watch.withLock({ $0 }) else {
+                throw HandNews.Refusal(
+                    .takesNone,
+                    "the engine of this store drives runs of its own and takes no others"
+                )
+            }
+            let binding = try await self.bind(order, for: peer, watch)
+            let run = HandedRun(
+                binding: binding,
+                source: order.source,
+                isAnyway: order.isAnyway,
+                follower: follower
+            )
+            guard watch.carryOut(run) else {
+                throw HandNews.Refusal(.no, "the daemon is ending: try again when the next one runs")
+            }
+        } catch {
+            follower.end(.refused(error))
+        }
+        return .stream(follower.stream)
+    }
+
+    /// Holds an order against what this engine knows; what the client has checked is checked again, because a client can say anything.
+    private func bind(
+        _ order: HandOrder,
+        for peer: ControlPeer,
+        _ watch: AttachedWatch
+    ) async throws(HandNews.Refusal) -> RunBinding {
+        let person: PersonName
+        switch self.desk.speaker(peer.userName) {
+        case .failure(let refusal): throw HandNews.Refusal(.no, refusal.text)
+        case .success(let name): person = name
+        }
+        let configuration = self.configuration
+        let settled = SettledPlan(order.plan, by: configuration)
+        guard !settled.diagnostics.hasErrors else {
+            throw HandNews.Refusal(.askedWrongly, Self.list(settled.diagnostics.map(\.message)))
+        }
+        // A runbook can do whatever the engine's user can, which is more than to be listened to.
+        guard peer.uid == geteuid() || peer.uid == 0 || watch.watches(settled.plan) else {
+            throw HandNews.Refusal(
+                .no,
+                "'\(order.plan.runbook)' is not watched, or not as it stands here, and only the user of the engine may start any other runbook",
+                help: "the configuration's 'watch: { runbooks: […] }' says what is watched"
+            )
+        }
+        if let misfit = order.misfit {
+            throw HandNews.Refusal(.askedWrongly, misfit)
+        }
+        let binding = RunBinding(
+            run: watch.nextRun(),
+            plan: settled.plan,
+            parameters: order.parameters,
+            inventory: configuration.inventory,
+            requestedBy: person,
+            requesterMayApprove: configuration.requesterMayApprove,
+            secrets: order.secrets
+        )
+        let fit = PlanFit(
+            PlanPreview(of: binding),
+            of: binding,
+            people: configuration.people,
+            channels: configuration.channels.map(\.name)
+        )
+        let misfits = fit.misfits.filter { !$0.isWarning }
+        guard misfits.isEmpty else {
+            throw HandNews.Refusal(.askedWrongly, Self.list(misfits.map(\.message)))
+        }
+        do {
+            _ = try SecretReader.read(order.secrets ?? [:])
+            if !order.isAnyway, let left = try await self.leftInDoubt(by: order.plan.runbook).first {
+                throw HandNews.Refusal(.askedWrongly, left.text, help: HandNews.Refusal.anyway)
+            }
+        } catch let refusal as HandNews.Refusal {
+            throw refusal
+        } catch {
+            throw HandNews.Refusal(.no, EngineError(describing: error).message)
+        }
+        return binding
+    }
+
+    private static func list(_ messages: [String]) -> String {
+        "it does not fit the configuration that the daemon has: \(messages.joined(separator: "; "))"
+    }
+}
+
+extension HandNews.Refusal {
+    package static let anyway = "--anyway starts another all the same"
+}
+
+extension HandOrder {
+    /// What is wrong with its parameters, if something is.
+    fileprivate var misfit: String? {
+        for parameter in self.plan.parameters {
+            let name = parameter.name
+            if parameter.kind == .secret {
+                guard self.secrets?[name] != nil else {
+                    return "the secret '\(name)' must be given"
+                }
+                continue
+            }
+            guard let value = self.parameters[name], parameter.kind.takes(value) else {
+                return "'\(name)' must be given, and is \(parameter.kind.example)"
+            }
+        }
+        let known = Set(self.plan.parameters.map(\.name))
+        let given = Array(self.parameters.keys) + Array((self.secrets ?? [:]).keys)
+        let stranger = given.sorted().first { !known.contains($0) }
+        return stranger.map { "'\(self.plan.runbook)' has no parameter '\($0)'" }
+    }
+}
+
+extension PlanParameter.Kind {
+    fileprivate func takes(_ value: Fact) -> Bool {
+        switch (self, value) {
+        case (.string, .string), (.int, .int), (.bool, .bool), (.duration, .span): true
+        case (.choice(let values), .string(let text)): values.contains(text)
+        default: false
+        }
+    }
+}

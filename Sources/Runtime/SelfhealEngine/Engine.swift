@@ -1,0 +1,497 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import ControlSocket
+import CurlTransfer
+package import HTTPRequests
+package import HostCommands
+package import LiveProbes
+package import Notifications
+import Probes
+import RunCore
+import RunExecutor
+package import RunJournal
+package import RunPlan
+package import RunPorts
+package import RunVocabulary
+import SSHClient
+package import SelfhealConfiguration
+import Synchronization
+import SystemIO
+
+/// The engine of one store: it alone writes there, drives the runs, and answers operators on a unix socket.
+package final class Engine: Sendable {
+    private struct State {
+        var handles: [RunID: RunDriver.Handle] = [:]
+        /// Runs that this engine wrote down and does not drive yet, which need not be read again.
+        var fresh: [RunID: RunBinding] = [:]
+        /// The store's own name, which never changes.
+        var family: String?
+    }
+
+    /// How many of these are kept; whoever creates a run drives it at once.
+    private static let freshLimit = 1_000
+
+    /// What may be changed while the engine works.
+    fileprivate struct Settings {
+        var configuration: SelfhealConfiguration
+        var desk: OperatorDesk
+        var messenger: ChannelMessenger
+    }
+
+    private let settings: Mutex<Settings>
+    let store: RunStore
+    private let prober: SocketProber
+    private let client: SSHClient
+    private let transfer: CurlTransfer
+    private let requests: RequestLedger
+    let supervisor: LocalSupervisor
+    let locks: LockKeeper
+    let freezes: FreezeKeeper
+    /// What all runs together have changed, and are taking down.
+    private let ledger = SharedLedger()
+    private let commonTexts = CommonTexts()
+    private let server: Mutex<ControlServer?> = Mutex(nil)
+    private let state = Mutex(State())
+    /// The watch, where this engine has one.
+    let watch: Mutex<AttachedWatch?> = Mutex(nil)
+    /// The log, where this engine keeps one.
+    let log: Mutex<LogReader?> = Mutex(nil)
+    package let clock = SystemWallClock()
+
+    package static let socketName = "control.sock"
+    /// How often a run is taken up again that somebody spoke to meanwhile.
+    private static let takeUps = 3
+    /// How long the end of a run may be held up by taking away old receipts.
+    private static let sweepPatience = Duration.seconds(15)
+
+    /// Takes hold of the store, and begins to listen to operators.
+    ///
+    /// - Throws: ``EngineError`` when another engine holds the store, when it cannot be written, or when a channel is wrong.
+    package static func open(_ configuration: SelfhealConfiguration) throws(EngineError) -> Engine {
+        let engine = try Engine(configuration)
+        do {
+            let server = try ControlServer.start(
+                path: "\(configuration.storeFolder)/\(self.socketName)",
+                limits: .engine
+            ) { [weak engine] request, peer in
+                guard let engine else {
+                    return .single([])
+                }
+                return await engine.answer(request, from: peer)
+            }
+            engine.server.withLock { $0 = server }
+            if let group = configuration.storeGroup {
+                try OperatorGroup.admit(group, to: configuration.storeFolder, socket: self.socketName)
+            }
+        } catch let error as EngineError {
+            throw error
+        } catch {
+            throw EngineError("the engine cannot listen to operators: \(EngineError(describing: error).message)")
+        }
+        return engine
+    }
+
+    private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
+        do {
+            self.store = try RunStore.open(folder: configuration.storeFolder, mode: .engine)
+            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+            self.prober = try SocketProber()
+            self.client = try SSHClient()
+        } catch let error as StoreError {
+            throw EngineError(describing: error)
+        } catch {
+            throw EngineError("\(error)")
+        }
+        self.locks = LockKeeper(store: self.store) { SystemWallClock().now }
+        self.freezes = FreezeKeeper(store: self.store)
+        self.transfer = CurlTransfer()
+        self.requests = RequestLedger(storeFolder: configuration.storeFolder)
+        self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
+        self.settings = Mutex(try Settings(configuration, over: self.transfer))
+    }
+
+    package var configuration: SelfhealConfiguration {
+        self.settings.withLock { $0.configuration }
+    }
+
+    package var desk: OperatorDesk {
+        self.settings.withLock { $0.desk }
+    }
+
+    var messenger: ChannelMessenger {
+        self.settings.withLock { $0.messenger }
+    }
+
+    /// Goes on with other people, channels, nodes and limits; a run under way keeps the nodes and channels that it began with.
+    ///
+    /// - Throws: ``EngineError`` when a channel is wrong, or the store is another one; then nothing is changed.
+    package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
+        guard configuration.storeFolder == self.configuration.storeFolder,
+            configuration.storeGroup == self.configuration.storeGroup
+        else {
+            throw EngineError("another 'store:' takes a restart")
+        }
+        let settings = try Settings(configuration, over: self.transfer)
+        do throws(DescriptorLimit.Shortage) {
+            try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
+        } catch {
+            throw EngineError("\(error)")
+        }
+        self.settings.withLock { $0 = settings }
+        self.supervisor.environment = LocalEnvironment(without: configuration.variables)
+    }
+
+    /// Lets go of the store; runs that have not ended can be resumed by another engine.
+    package func close() async {
+        // Whoever spoke last, and so ended the run, still gets an answer: the server waits for those it owes.
+        await self.server.withLock { $0.take() }?.stop()
+        await self.client.shutDown()
+        await self.prober.shutdown()
+        await self.transfer.shutdown()
+        self.supervisor.tidyUp()
+        await self.store.close()
+    }
+
+    package var probes: any ProbeRunner {
+        self.eyes
+    }
+
+    private var eyes: LiveProbeRunner {
+        LiveProbeRunner(
+            prober: self.prober,
+            client: self.client,
+            transfer: self.transfer,
+            requests: self.requests,
+            secrets: self.configuration.secrets
+        )
+    }
+
+    /// Looks as long as the configuration's monitoring says.
+    package var monitors: any ProbeRunner {
+        LiveProbeRunner(
+            prober: self.prober,
+            client: self.client,
+            transfer: self.transfer,
+            observationTimeout: self.configuration.watch.timeout,
+            requests: self.requests,
+            secrets: self.configuration.secrets
+        )
+    }
+
+    // MARK: Runs
+
+    /// Writes a new run down, with the alert that it answers if it answers one; nothing is done yet.
+    package func create(_ binding: RunBinding, source: String, answering alert: Int64? = nil) async throws {
+        try await self.store.createRun(try self.row(of: binding, source), answering: alert)
+        self.state.withLock { state in
+            if state.fresh.count < Self.freshLimit {
+                state.fresh[binding.run] = binding
+            }
+        }
+    }
+
+    func row(of binding: RunBinding, _ source: String) throws -> RunRow {
+        // What many runs share lies beside them.
+        var own = binding
+        own.inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
+        let now = self.clock.now.milliseconds
+        let plan = try self.commonTexts.text(of: binding.plan)
+        let summary = RunSummary(
+            id: binding.run.text,
+            runbook: binding.plan.runbook,
+            title: binding.plan.title,
+            planDigest: plan.digest,
+            requestedBy: binding.requestedBy.text,
+            createdAt: now,
+            parameters: JSON.object(
+                binding.shownParameters.map { JSONMember($0.name, .string($0.text)) }
+            ).text,
+            locks: binding.plan.locks.map(\.name),
+            state: RunState.running.rawValue,
+            outcome: nil,
+            updatedAt: now
+        )
+        return RunRow(
+            summary: summary,
+            plan: try own.canonicalBytes(withPlan: plan.bytes),
+            source: source,
+            inventory: try self.commonTexts.text(of: binding.inventory)
+        )
+    }
+
+    /// What a run is bound to, and whether this engine has just written it down.
+    private func binding(of run: RunID) async throws -> (RunBinding, isFresh: Bool) {
+        if let binding = self.state.withLock({ $0.fresh.removeValue(forKey: run) }) {
+            return (binding, true)
+        }
+        return (try await self.store.binding(of: run), false)
+    }
+
+    func family() async throws -> String {
+        if let known = self.state.withLock({ $0.family }) {
+            return known
+        }
+        let family = try await StoredIncarnations.family(of: self.store)
+        self.state.withLock { $0.family = family }
+        return family
+    }
+
+    /// Drives a run to its end: a new one from the beginning, another from where its journal left it.
+    ///
+    /// A new one does not begin while an earlier run of its runbook has left something in doubt, unless that is said to be known. While it waits
+    /// for a lock that another run holds, `waitsForLock` has been told so.
+    package func drive(
+        _ run: RunID,
+        observer: any RunObserver,
+        despiteDoubt: Bool = false,
+        waitsForLock: @Sendable (Bool) -> Void = { _ in }
+    ) async throws -> RunOutcome {
+        try await self.stopping(run) {
+            for _ in 1..<Self.takeUps {
+                do {
+                    return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
+                } catch let error as StoreError where error.isSequenceConflict {
+                    // Somebody spoke to the resting run while it was read.
+                }
+            }
+            return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
+        }
+    }
+
+    /// Marks a run as stopped when its journal turns out to be damaged: it can never end, and must hold no locks.
+    func stopping(_ run: RunID, ifDamaged body: () async throws -> RunOutcome) async throws -> RunOutcome {
+        do {
+            return try await body()
+        } catch  where error.tellsOfDamage {
+            let now = self.clock.now.milliseconds
+            let state = RunState.stopped.rawValue
+            // What is wrong with the journal is said in any case.
+            try? await self.store.append(
+                [],
+                runUpdate: RunUpdate(run: run.text, state: state, outcome: nil, updatedAt: now)
+            )
+            throw error
+        }
+    }
+
+    private func takeUp(
+        _ run: RunID,
+        _ observer: any RunObserver,
+        _ despiteDoubt: Bool,
+        _ waitsForLock: @Sendable (Bool) -> Void
+    ) async throws -> RunOutcome {
+        let (binding, isFresh) = try await self.binding(of: run)
+        // Before the locks: a run that lacks a secret must hold up nobody.
+        let secrets = try SecretReader.read(binding.secrets ?? [:])
+        // A run that has begun holds its locks already. Nobody's word is taken while one waits that has not.
+        let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1)
+        let isNew = records.isEmpty
+        var refusal: String?
+        if isNew, !despiteDoubt {
+            refusal = try await self.leftInDoubt(by: binding.plan.runbook).first?.text
+        }
+        if refusal == nil {
+            refusal = try await self.takeLocks(for: binding, isNew: isNew, waits: waitsForLock)
+        }
+        return try await self.carryOut(
+            binding,
+            secrets: secrets,
+            isFresh: isFresh,
+            refusal: refusal,
+            log: StoreLog(store: self.store),
+            memory: StoredIncarnations(store: self.store, run: run),
+            observer: observer
+        )
+    }
+
+    func carryOut(
+        _ binding: RunBinding,
+        secrets: SecretBook,
+        isFresh: Bool,
+        refusal: String?,
+        log: StoreLog,
+        memory: StoredIncarnations,
+        observer: any RunObserver
+    ) async throws -> RunOutcome {
+        let run = binding.run
+        let commands = ReceiptCommandRunner(
+            client: self.client,
+            term: Term(self.store.term),
+            family: try await self.family(),
+            localFolder: self.receiptFolder,
+            supervisor: self.supervisor,
+            memory: memory,
+            // A command may be held up by its connection until after a freeze.
+            objection: { act in act.effectClass.changesTheWorld ? self.freezes.known?.refusal : nil }
+        )
+        let guardRails = try await self.guardRails(for: binding, after: isFresh ? [] : self.store.events(of: run))
+        var (secrets, probes) = (secrets, self.eyes)
+        probes.secrets = probes.secrets.limited(to: binding)
+        secrets.configured = probes.secrets
+        let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
+        let driver = RunDriver(
+            binding: binding,
+            world: RunDriver.World(
+                log: CrashSeam.around(log),
+                commands: GuardedCommands(base: commands, guardRails: guardRails),
+                requests: GuardedRequests(base: requests, guardRails: guardRails),
+                probes: probes,
+                messenger: self.messenger,
+                observer: observer,
+                clock: self.clock,
+                secrets: secrets
+            )
+        )
+        // From here on what people say goes to the driver: a vote written behind its back would not fit the journal.
+        self.state.withLock { $0.handles[run] = driver.handle }
+        defer {
+            self.state.withLock { $0.handles[run] = nil }
+            driver.handle.close()
+        }
+        // Nobody can have said anything to a run that has not begun.
+        let history = isFresh ? [] : try await self.store.events(of: run)
+        let outcome = try await driver.run(history: history, refusal: refusal)
+        try await self.locks.giveBack(binding.plan.locks, of: run)
+        await commands.sweep(by: StoredSweeps(store: self.store), within: Self.sweepPatience)
+        return outcome
+    }
+
+    /// The guard rails that each action of a run passes.
+    private func guardRails(for binding: RunBinding, after history: [RunEvent]) async throws -> AdmissionGuard {
+        let watch = self.configuration.watch
+        let changes = binding.changes(in: history)
+        let admission = Admission(
+            binding,
+            isUnattended: binding.isUnattended,
+            panicThreshold: watch.panicThreshold,
+            after: changes.map(\.act)
+        )
+        try await self.completeLedger(for: admission.limits(watch.touch))
+        self.ledger.add(changes.lastChanges(in: binding.inventory))
+        return AdmissionGuard(
+            admission,
+            ledger: self.ledger,
+            probes: AdmissionProbes(self.eyes, in: binding.inventory, timeout: watch.timeout),
+            limits: { self.configuration.watch.touch },
+            freeze: { [freezes = self.freezes] in try await freezes.current() },
+            blindness: self.watch.withLock { $0?.blindness }
+        )
+    }
+
+    /// Reads the recent changes of earlier engines once, and only if a limit needs them.
+    func completeLedger(for limits: TouchLimits) async throws {
+        if let window = limits.together?.window, !self.ledger.isComplete {
+            self.ledger.add(try await self.store.lastChanges(within: window, before: self.clock.now), completing: true)
+        }
+    }
+
+    /// The runs that have not ended, oldest first.
+    package func unfinished() async throws -> [RunSummary] {
+        try await self.store.runs(.unfinished)
+    }
+
+    package func findRun(_ prefix: String) async throws -> RunID {
+        RunID(try await self.store.findRun(prefix).id)
+    }
+
+    func handle(of run: RunID) -> RunDriver.Handle? {
+        self.state.withLock { $0.handles[run] }
+    }
+
+    /// The run, driven here or resting in the store.
+    package func reach(_ run: RunID) -> any ReachableRun {
+        guard let handle = self.handle(of: run) else {
+            return StoredRun(id: run, store: self.store)
+        }
+        return DrivenRun(handle: handle, locks: self.locks, watch: self.watch.withLock { $0 })
+    }
+
+    // MARK: Operators
+
+    private func answer(_ request: ControlRequest, from peer: ControlPeer) async -> ControlReply {
+        let answer: OperatorAnswer
+        do {
+            let body = try JSON(parsing: request.body)
+            if let request: HandRequest = try? JSONDecoding.decode(from: body), case .carryOut(let order) = request {
+                return await self.carryOut(order, for: peer)
+            }
+            if let request: LogRequest = try? JSONDecoding.decode(from: body) {
+                return self.answer(request)
+            }
+            if let request: WatchRequest = try? JSONDecoding.decode(from: body) {
+                answer = try await self.answer(request, from: peer.userName)
+            } else {
+                let request: OperatorRequest = try JSONDecoding.decode(from: body)
+                let run = try await self.findRun(request.run)
+                do {
+                    answer = try await self.desk.answer(request, from: peer.userName, about: self.reach(run))
+                } catch let error as StoreError where error.isSequenceConflict {
+                    // The run was taken up just now, and can be spoken to again.
+                    answer = try await self.desk.answer(request, from: peer.userName, about: self.reach(run))
+                }
+                if case .settle = request, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
+                    self.watch.withLock { $0 }?.settled(run)
+                }
+            }
+        } catch {
+            answer = .refused("\(EngineError(describing: error).message)")
+        }
+        return .single((try? JSONEncoding.encode(answer).bytes) ?? [])
+    }
+}
+
+extension Engine.Settings {
+    fileprivate init(_ configuration: SelfhealConfiguration, over transfer: CurlTransfer) throws(EngineError) {
+        self.init(
+            configuration: configuration,
+            desk: OperatorDesk(configuration: configuration),
+            messenger: ChannelMessenger(
+                service: NotificationService(directory: try configuration.directory(over: transfer))
+            )
+        )
+    }
+}
+
+/// A run that this engine drives.
+private struct DrivenRun: ReachableRun {
+    let handle: RunDriver.Handle
+    let locks: LockKeeper
+    let watch: AttachedWatch?
+
+    var id: RunID {
+        self.handle.run
+    }
+
+    func machine() async throws -> RunMachine {
+        guard let machine = await self.handle.snapshot() else {
+            throw EngineError("run \(self.id) has just stopped; ask again")
+        }
+        return machine
+    }
+
+    func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
+        await self.handle.submit(event)
+    }
+
+    func prepareToBegin() async throws -> String? {
+        if let obstacle = await self.watch?.admit(self.id) {
+            return obstacle
+        }
+        return try await self.locks.begin(self.id)
+    }
+}
+
+extension Error {
+    /// Whether it says that a run's journal or plan cannot be read, rather than that we could not get at it.
+    var tellsOfDamage: Bool {
+        if case .corrupt? = (self as? StoreError)?.code { true } else { self is ReplayError }
+    }
+}
+
+extension StoreError {
+    fileprivate var isSequenceConflict: Bool {
+        if case .sequenceConflict = self.code { true } else { false }
+    }
+}

@@ -1,0 +1,107 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import Synchronization
+import SystemIO
+
+/// Applies ``Admission`` to the actions of one live run: gathers the evidence, and sends what is admitted.
+final class AdmissionGuard: Sendable {
+    private let admission: Mutex<Admission>
+    private let ledger: SharedLedger
+    private let probes: AdmissionProbes
+    private let limits: @Sendable () -> TouchLimits
+    private let freeze: @Sendable () async throws -> Freeze?
+    private let blindness: (@Sendable () async -> String?)?
+    private let clock: any WallClock
+
+    init(
+        _ admission: Admission,
+        ledger: SharedLedger,
+        probes: AdmissionProbes,
+        limits: @escaping @Sendable () -> TouchLimits = { TouchLimits() },
+        freeze: @escaping @Sendable () async throws -> Freeze? = { nil },
+        blindness: (@Sendable () async -> String?)? = nil,
+        clock: any WallClock = SystemWallClock()
+    ) {
+        self.admission = Mutex(admission)
+        self.ledger = ledger
+        self.probes = probes
+        self.limits = limits
+        self.freeze = freeze
+        self.blindness = blindness
+        self.clock = clock
+    }
+
+    /// Lets `body` send the action, or reports it as not sent, with the reason.
+    func send(_ act: Act, by body: () async -> CommandReport) async -> CommandReport {
+        guard act.effectClass.changesTheWorld else {
+            return await body()
+        }
+        var ticket = self.update { $1.announce(act, in: $0.inventory, at: self.clock.now) }
+        let evidence = await self.evidence(for: act)
+        let report =
+            if let reason = self.update({ $0.admit(&ticket, given: evidence, ledger: &$1) }) {
+                CommandReport(.notSent(reason: reason))
+            } else {
+                await body()
+            }
+        self.update { $0.finish(ticket, wasSent: !report.wasNeverSent, at: self.clock.now, ledger: &$1) }
+        return report
+    }
+
+    /// The probes and the first health checks can take seconds, so the freeze is read last.
+    ///
+    /// A freeze that cannot be read applies.
+    private func evidence(for act: Act) async -> Admission.Evidence {
+        let (checks, heedsBlindness) = self.admission.withLock {
+            ($0.checks(for: act), $0.heedsBlindness(act.effectClass))
+        }
+        let observations = await self.probes.run(checks)
+        let blindness = heedsBlindness ? await self.blindness?() : nil
+        var evidence = Admission.Evidence(now: self.clock.now, limits: self.limits(), observations: observations)
+        evidence.blindness = blindness
+        do {
+            evidence.freeze = try await self.freeze()?.refusal
+        } catch {
+            evidence.freeze = "whether there is a freeze cannot be read: \(error)"
+        }
+        return evidence
+    }
+
+    private func update<Value: Sendable>(_ body: (inout Admission, inout ChangeLedger) -> Value) -> Value {
+        self.admission.withLock { admission in self.ledger.update { body(&admission, &$0) } }
+    }
+}
+
+/// The ``ChangeLedger`` that all runs of one engine share.
+final class SharedLedger: Sendable {
+    private let state = Mutex((ledger: ChangeLedger(), isComplete: false))
+
+    /// Whether it includes the changes of earlier engines.
+    var isComplete: Bool {
+        self.state.withLock { $0.isComplete }
+    }
+
+    func add(_ changes: [NodeName: Instant], completing: Bool = false) {
+        self.state.withLock { state in
+            state.ledger.add(changes)
+            state.isComplete = state.isComplete || completing
+        }
+    }
+
+    fileprivate func update<Value: Sendable>(_ body: (inout ChangeLedger) -> Value) -> Value {
+        self.state.withLock { body(&$0.ledger) }
+    }
+}
+
+extension RunBinding {
+    /// Whether a trigger started the run, and no approver agreed to heal a mass failure.
+    var isUnattended: Bool {
+        self.requestedBy == Engine.watchName && !(self.plan.isForMassFailure && self.plan.asksWhetherToBegin)
+    }
+}

@@ -1,0 +1,265 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterWatch
+import Notifications
+package import RunCore
+import RunExecutor
+import RunJournal
+package import RunPlan
+import RunPorts
+package import RunVocabulary
+import SelfhealConfiguration
+import Synchronization
+import SystemIO
+
+/// What people say to an engine about no run of its own.
+package enum WatchRequest: Hashable, Sendable, Codable {
+    case freeze(because: String)
+    case unfreeze
+    /// Without a name, of every runbook that is watched.
+    case why(runbook: String?)
+
+    /// What there is to say to `why` where nobody watches.
+    static let nobodyWatches = "nobody watches: 'selfheal serve' does not run on this store"
+}
+
+/// What an engine that watches is asked and told.
+package struct AttachedWatch: Sendable {
+    /// Says why runbooks did or did not start; nothing for a runbook that is not watched.
+    let explain: @Sendable (_ runbook: String?) async -> String?
+    /// Says why a run must not begin although people agree, if it must not.
+    let admit: @Sendable (RunID) async -> String?
+    /// Says why our own connection is suspect, if it is.
+    let blindness: @Sendable () async -> String?
+    /// Hears of a freeze, or of its end, once that is durable.
+    let changed: @Sendable (Freeze?, PersonName) -> Void
+    /// Hears that a run which has ended has nothing in doubt any more.
+    let settled: @Sendable (RunID) -> Void
+    /// Whether this very plan is one that may start by itself.
+    let watches: @Sendable (Plan) -> Bool
+    let nextRun: @Sendable () -> RunID
+    /// Takes a run that a person asked for; says whether it will see to it.
+    let carryOut: @Sendable (HandedRun) -> Bool
+
+    package init(
+        explain: @escaping @Sendable (_ runbook: String?) async -> String?,
+        admit: @escaping @Sendable (RunID) async -> String?,
+        blindness: @escaping @Sendable () async -> String?,
+        changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
+        settled: @escaping @Sendable (RunID) -> Void,
+        watches: @escaping @Sendable (Plan) -> Bool,
+        nextRun: @escaping @Sendable () -> RunID,
+        carryOut: @escaping @Sendable (HandedRun) -> Bool
+    ) {
+        self.explain = explain
+        self.admit = admit
+        self.blindness = blindness
+        self.changed = changed
+        self.settled = settled
+        self.watches = watches
+        self.nextRun = nextRun
+        self.carryOut = carryOut
+    }
+}
+
+/// Answers those who freeze and unfreeze.
+struct FreezeDesk: Sendable {
+    /// The reason is repeated wherever something is held back; a longer one is cut, for a freeze must not be refused.
+    private static let longestReason = 1_000
+
+    let keeper: FreezeKeeper
+    let desk: OperatorDesk
+
+    /// - Returns: the answer; the person and what holds from now on are told to `changed` once they are durable.
+    func answer(
+        _ request: WatchRequest,
+        from unixUser: String?,
+        changed: (Freeze?, PersonName) -> Void = { _, _ in }
+    ) async throws -> OperatorAnswer {
+        let person: PersonName
+        switch self.desk.speaker(unixUser) {
+        case .failure(let refusal): return .refused(refusal.text)
+        case .success(let name): person = name
+        }
+        let current = try await self.keeper.current()
+        switch request {
+        case .freeze(let because):
+            if let current {
+                return .refused("it is \(current.text) already; 'selfheal unfreeze' lifts it")
+            }
+            let freeze = Freeze(
+                by: person,
+                because: because.prefix(Self.longestReason).printable,
+                since: SystemWallClock().now
+            )
+            try await self.keeper.keep(freeze)
+            changed(freeze, person)
+            return .done(
+                "frozen: nothing is started and nothing that changes the world is sent until 'selfheal unfreeze'"
+            )
+        case .unfreeze:
+            guard let current else {
+                return .refused("nothing is frozen")
+            }
+            try await self.keeper.keep(nil)
+            changed(nil, person)
+            return .done("not frozen any more; it was \(current.text)")
+        case .why: return .refused(WatchRequest.nobodyWatches)
+        }
+    }
+}
+
+extension Engine {
+    /// The freeze that holds, if one does.
+    package func freeze() async throws -> Freeze? {
+        try await self.freezes.current()
+    }
+
+    /// Runs that triggers and people started, the newest first, as far back as the store lists; the plans tell what those are about that answer alerts.
+    package func knownRuns(of plans: [Plan]) async throws -> [KnownRun] {
+        let alerts = try await self.answeredAlerts(of: plans)
+        var runs = try await self.store.runs(.latest(JournalLimits.runsPerListing))
+            .map { summary in
+                let isOver = summary.outcome != nil || summary.state == RunState.stopped.rawValue
+                var run = KnownRun(
+                    run: RunID(summary.id),
+                    runbook: summary.runbook,
+                    began: Instant(milliseconds: summary.createdAt),
+                    ended: isOver ? Instant(milliseconds: summary.updatedAt) : nil,
+                    outcome: summary.outcome.flatMap { RunOutcome(rawValue: $0) }
+                )
+                run.person = summary.requestedBy == Self.watchName.text ? nil : PersonName(summary.requestedBy)
+                run.subject = alerts[summary.id]?.concern
+                run.alert = alerts[summary.id]?.subject
+                run.alertBegan = alerts[summary.id]?.began ?? ""
+                run.isForCondition = run.person == nil && alerts[summary.id] == nil
+                let given = (try? JSON(parsing: summary.parameters)) ?? .null
+                if run.isForCondition {
+                    run.subject = plans.first { $0.runbook == summary.runbook }?.concern { given[$0]?.stringValue }
+                }
+                for member in isOver ? [] : given.members ?? [] {
+                    run.parameters[member.name] = member.value.stringValue.map(Fact.string)
+                }
+                run.hasLeftDoubt = summary.state == RunState.endedInDoubt.rawValue
+                run.locks = summary.locks
+                run.isTakenUp = !isOver
+                run.isWaiting = [.waitingForApproval, .inDoubt].contains(RunState(rawValue: summary.state))
+                return run
+            }
+        for index in runs.indices
+        where runs[index].isWaiting && (!runs[index].locks.isEmpty || runs[index].alert != nil) {
+            // One that cannot be read is complained about where it is driven.
+            let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
+            runs[index].isAsked = machine?.isAskedWhetherToBegin ?? false
+        }
+        let window = self.configuration.watch.brakeWindow
+        for index in runs.indices
+        where runs[index].person == nil && self.clock.now.elapsed(since: runs[index].began) < window {
+            runs[index].hasActed = await self.hasActed(runs[index].run, ending: runs[index].outcome)
+        }
+        return runs
+    }
+
+    /// Whether a run has changed something although its outcome does not say so; one that cannot be read may have.
+    package func hasActed(_ run: RunID, ending outcome: RunOutcome?) async -> Bool {
+        guard outcome == .cancelled || outcome == .notNeeded else {
+            return false
+        }
+        let changes = try? await self.store.binding(of: run).changes(in: self.store.events(of: run))
+        return changes?.isEmpty != true
+    }
+
+    /// What a run that this engine drives waits for a person to settle.
+    package func openDoubts(of run: RunID) async -> [RunMachine.Doubt] {
+        await self.handle(of: run)?.snapshot()?.doubts ?? []
+    }
+
+    /// Tells a run that this engine drives that what it was started for is over; says whether it took it.
+    package func tellCleared(_ run: RunID, what: String) async -> Bool {
+        await self.handle(of: run)?.submit { .triggerCleared(what: what, at: $0) } ?? false
+    }
+
+    private static let watchedUntilKey = "watched_until"
+
+    /// Until when somebody watched; nothing when nobody ever did.
+    package func watchedUntil() async throws -> Instant? {
+        try await self.store.setting(Self.watchedUntilKey).flatMap { Int64($0) }.map { Instant(milliseconds: $0) }
+    }
+
+    package func setWatchedUntil(_ moment: Instant) async throws {
+        try await self.store.setSetting(Self.watchedUntilKey, to: "\(moment.milliseconds)")
+    }
+
+    private static let conditionsKey = "conditions"
+
+    /// What an earlier watch knew of conditions; what cannot be read is begun anew.
+    package func conditions() async throws -> [String: ConditionMemory] {
+        let text = try await self.store.setting(Self.conditionsKey) ?? ""
+        return (try? JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))) ?? [:]
+    }
+
+    package func setConditions(_ memory: [String: ConditionMemory]) async throws {
+        try await self.store.setSetting(Self.conditionsKey, to: JSONEncoding.encode(memory).text)
+    }
+
+    private static func decisionsKey(_ runbook: String) -> String {
+        "decisions/\(runbook)"
+    }
+
+    /// What earlier watches decided last on these runbooks; what cannot be read is left out.
+    package func decisions(on runbooks: [String]) async throws -> [String: [Decision]] {
+        var decisions: [String: [Decision]] = [:]
+        for runbook in runbooks {
+            if let text = try await self.store.setting(Self.decisionsKey(runbook)) {
+                decisions[runbook] = try? JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))
+            }
+        }
+        return decisions
+    }
+
+    package func setDecisions(_ decisions: [Decision], on runbook: String) async throws {
+        try await self.store.setSetting(Self.decisionsKey(runbook), to: JSONEncoding.encode(decisions).text)
+    }
+
+    /// Who asks for a run that a trigger starts: nobody's login and nobody's name, since neither has a space.
+    package static let watchName: PersonName = "selfheal serve"
+
+    /// Tells people something that is about no run.
+    ///
+    /// - Returns: the channels that did not reach every recipient, with their reasons.
+    package func announce(_ notice: WatchNotice, on channels: [String]) async -> [Delivery] {
+        let moment = self.clock.now
+        return await self.messenger.announce(
+            ChannelMessenger.Announcement(
+                id:
+                    "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))-\(moment.milliseconds)",
+                runbook: notice.runbook ?? "watch",
+                title: "Selfheal watches \(self.configuration.inventory.clusterName)",
+                severity: notice.severity,
+                message: notice.message
+            ),
+            on: channels,
+            at: moment
+        ).filter { $0.problem != nil }
+    }
+
+    /// From now on, who asks why or for a run gets their answer there, and whoever freezes or unfreezes is heard at once.
+    package func attach(_ watch: AttachedWatch) {
+        self.watch.withLock { $0 = watch }
+    }
+
+    func answer(_ request: WatchRequest, from unixUser: String?) async throws -> OperatorAnswer {
+        let watch = self.watch.withLock { $0 }
+        if case .why(let runbook) = request, let watch {
+            guard let text = await watch.explain(runbook) else {
+                return .refused(
+                    "'\(runbook ?? "")' is not watched; the configuration's 'watch: { runbooks: […] }' says what is"
+                )
+            }
+            return .done(text)
+        }
+        let desk = FreezeDesk(keeper: self.freezes, desk: self.desk)
+        return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
+    }
+}

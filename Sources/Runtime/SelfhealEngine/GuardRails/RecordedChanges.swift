@@ -1,0 +1,63 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ClusterWatch
+import RunCore
+package import RunJournal
+import RunPlan
+package import RunVocabulary
+
+/// An act that may have changed the world, and when it began.
+typealias BegunChange = (act: Act, at: Instant)
+
+extension RunBinding {
+    /// The acts of a journal that may have changed the world, in the order in which they began.
+    func changes(in history: [RunEvent]) -> [BegunChange] {
+        guard !history.isEmpty else {
+            return []
+        }
+        var machine = RunMachine(binding: self)
+        var decided: [EffectID: Act] = [:]
+        var begun: [BegunChange] = []
+        var unsent: Set<EffectID> = []
+        for event in history {
+            switch event {
+            case .began(let effect, let moment):
+                begun += decided.removeValue(forKey: effect).map { [($0, moment)] } ?? []
+            case .ended(let effect, let report, _) where report.wasNeverSent: unsent.insert(effect)
+            default: break
+            }
+            // A journal that contradicts its plan stops the run where it is driven.
+            for case .act(let act) in (try? machine.handle(event)) ?? [] where act.effectClass.changesTheWorld {
+                decided[act.effect] = act
+            }
+        }
+        return begun.filter { !unsent.contains($0.act.effect) }
+    }
+}
+
+extension [BegunChange] {
+    /// The time of each target's last change.
+    func lastChanges(in inventory: Inventory) -> [NodeName: Instant] {
+        Dictionary(self.compactMap { act, moment in act.changedTarget(in: inventory).map { ($0, moment) } }) { $1 }
+    }
+}
+
+extension RunStore {
+    /// The time of each target's last change, from the journals of the runs that were active within the window.
+    package func lastChanges(within window: Milliseconds, before now: Instant) async throws -> [NodeName: Instant] {
+        let since = now.milliseconds - window.count
+        var changes: [NodeName: Instant] = [:]
+        for summary in try await self.runs(.latest(JournalLimits.runsPerListing)) where summary.updatedAt >= since {
+            let run = RunID(summary.id)
+            do {
+                let binding = try await self.binding(of: run)
+                let recorded = binding.changes(in: try await self.events(of: run))
+                changes.merge(recorded.lastChanges(in: binding.inventory)) { max($0, $1) }
+            } catch  where error.tellsOfDamage {
+                // One damaged journal must not keep every other run from starting.
+            }
+        }
+        return changes
+    }
+}

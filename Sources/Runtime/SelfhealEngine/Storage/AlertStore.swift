@@ -1,0 +1,217 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterWatch
+import RunCore
+package import RunJournal
+package import RunPlan
+package import RunVocabulary
+import SelfhealConfiguration
+
+/// What was sent to us, on disk.
+extension Engine {
+    /// Makes alerts durable, each for the runbook that it asks for; those that were taken before are left out.
+    ///
+    /// `beforeFlush` hears of them a flush earlier, and must not wait. What is begun for them from there on is on disk together with them or not at all, and
+    /// the flush waits for it; whatever is not begun at once must be given to ``leaveWaiting(_:)``.
+    package func take(
+        _ alerts: [(runbook: String, alert: Alert)],
+        beforeFlush: (@Sendable ([AcceptedAlert]) -> Void)? = nil
+    ) async throws -> [AcceptedAlert] {
+        let now = self.clock.now
+        let rows = alerts.map { $0.alert.row(for: $0.runbook, at: now) }
+        let accepted = { @Sendable (numbers: [Int64?]) -> [AcceptedAlert] in
+            zip(numbers, alerts).compactMap { number, wanted in
+                number.map { AcceptedAlert(number: $0, runbook: wanted.runbook, alert: wanted.alert, at: now) }
+            }
+        }
+        guard let beforeFlush else {
+            return accepted(try await self.store.takeAlerts(rows))
+        }
+        return accepted(try await self.store.takeAlerts(rows) { beforeFlush(accepted($0)) })
+    }
+
+    /// Says for each alert whether it was accepted before for its runbook.
+    package func hasAccepted(_ alerts: [(runbook: String, alert: Alert)]) async throws -> [Bool] {
+        let now = self.clock.now
+        return try await self.store.hasAlerts(alerts.map { $0.alert.row(for: $0.runbook, at: now) })
+    }
+
+    package func expire(_ alerts: [Int64]) async throws {
+        try await self.store.expireAlerts(alerts)
+    }
+
+    /// Cancels a run that still waits for approval to start.
+    package func withdraw(_ run: RunID, because reason: String) async throws {
+        let target = self.reach(run)
+        if try await target.machine().isAskedWhetherToBegin {
+            _ = try await target.submit { .cancelRequested(by: Self.watchName, because: reason, at: $0) }
+        }
+    }
+
+    /// Nothing is begun for these alerts yet, and nobody need wait for it.
+    package func leaveWaiting(_ alerts: [AcceptedAlert]) {
+        self.store.leaveUnanswered(alerts.map(\.number))
+    }
+
+    /// Alerts without an answer; what an earlier version wrote and this one cannot read is answered.
+    package func waitingAlerts() async throws -> [AcceptedAlert] {
+        var accepted: [AcceptedAlert] = []
+        var upgraded: [AlertRow] = []
+        let now = self.clock.now
+        for waiting in try await self.store.waitingAlerts() {
+            guard var alert = AcceptedAlert(waiting) else {
+                try await self.answer([waiting.number], "it cannot be read")
+                continue
+            }
+            // The first release did not record repeats, so the expiry of its alerts counts from the upgrade.
+            if alert.alert.kind == .alert, (try? JSON(parsing: waiting.row.body))?["last_seen"] == nil {
+                alert.lastSeen = now
+                upgraded.append(alert.alert.row(for: alert.runbook, at: now))
+            }
+            accepted.append(alert)
+        }
+        for start in stride(from: 0, to: upgraded.count, by: JournalLimits.recordsPerAppend) {
+            _ = try await self.store.takeAlerts(Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)))
+        }
+        return accepted
+    }
+
+    /// Alerts with an answer on which it depends what these plans make of the next one, beside those that wait.
+    package func countedAlerts(for plans: [Plan], beside waiting: [AcceptedAlert]) async throws -> [AcceptedAlert] {
+        var counted: [AcceptedAlert] = []
+        for plan in plans {
+            guard let span = plan.alertMemory else {
+                continue
+            }
+            let oldest = waiting.filter { $0.runbook == plan.runbook }.map(\.at).min() ?? self.clock.now
+            // A count begins anew each time that it is full, and where that was shows only from the beginning.
+            let isCounted = plan.alerts?.contains { $0.times != nil } ?? false
+            let since = isCounted ? 0 : oldest.milliseconds - span.count
+            let answered = try await self.store.answeredAlerts(of: plan.runbook, since: since)
+            counted += answered.compactMap(AcceptedAlert.init)
+        }
+        return counted
+    }
+
+    /// What the alerts were about that runs answer, by the run: the alert itself, and what these plans make of it.
+    func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, began: String, concern: String?)] {
+        let inventory = self.configuration.inventory
+        let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
+        return try await self.store.alertsOfRuns().mapValues { row in
+            guard let alert = Alert(stored: row), let index = plans.firstIndex(where: { $0.runbook == row.runbook }),
+                let trigger = plans[index].alerts?.first(where: alert.fits)
+            else {
+                return (row.subject, row.began, nil)
+            }
+            return (row.subject, row.began, alert.concern(for: trigger, of: plans[index], nodes: nodes[index]))
+        }
+    }
+
+    package func answer(_ alerts: [Int64], _ text: String) async throws {
+        try await self.store.answerAlerts(alerts, text)
+    }
+
+    /// Answers what these alerts end; should word of their beginning come after this, the runbooks that it asks for know it already.
+    ///
+    /// - Returns: those that are news: a webhook that is delivered again says nothing of what began since.
+    package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws -> [Alert] {
+        guard !alerts.isEmpty else {
+            return []
+        }
+        let now = self.clock.now.milliseconds
+        let ends = alerts.map { alert in
+            let row = { AlertRow(runbook: $0, subject: alert.subject, began: alert.began, at: now, body: "{}") }
+            let known = alert.kind == .alert && !alert.began.isEmpty ? runbooks(alert).map(row) : []
+            var delivery = alert.kind == .webhook ? row("-") : nil
+            delivery?.delivery = alert.name
+            let reopens = alert.kind == .alert && alert.began.isEmpty ? runbooks(alert) : []
+            return AlertEnd(subject: alert.subject, known: known, delivery: delivery, reopens: reopens) {
+                alert.ends(whatBegan: $0)
+            }
+        }
+        let areNew = try await self.store.resolveAlerts(ends, "over before anything was begun for it")
+        return zip(alerts, areNew).filter(\.1).map(\.0)
+    }
+
+    /// Takes one step in forgetting old runs, as the configuration says; says which are gone, and whether there is more to do.
+    package func forgetSomeRuns() async throws -> ForgettingSlice {
+        let retention = self.configuration.watch.retention
+        guard retention.isAnything else {
+            return ForgettingSlice(isDone: true)
+        }
+        let now = self.clock.now.milliseconds
+        return try await self.store.forgetSomeRuns(
+            ForgettingRule(
+                endedBefore: now - Retention.least.count,
+                olderThan: retention.age.map { now - $0.count },
+                keeping: retention.runs
+            )
+        )
+    }
+
+    /// Forgets what was answered long ago.
+    package func forgetAlerts(olderThan age: Milliseconds) async throws {
+        try await self.store.forgetAlerts(before: self.clock.now.milliseconds - age.count)
+    }
+}
+
+extension AcceptedAlert {
+    /// Nothing if it cannot be read.
+    fileprivate init?(_ stored: StoredAlert) {
+        guard let alert = Alert(stored: stored.row) else {
+            return nil
+        }
+        self.init(
+            number: stored.number,
+            runbook: stored.row.runbook,
+            alert: alert,
+            at: Instant(milliseconds: stored.row.at)
+        )
+        let body = try? JSON(parsing: stored.row.body)
+        self.lastSeen = Instant(milliseconds: body?["last_seen"]?.intValue ?? stored.row.at)
+        self.alert.validFor = body?["valid_for"]?.intValue.map { Milliseconds($0) }
+    }
+}
+
+extension Alert {
+    fileprivate func row(for runbook: String, at moment: Instant) -> AlertRow {
+        var body = [
+            JSONMember("kind", .string(self.kind.rawValue)), JSONMember("name", .string(self.name)),
+            JSONMember("labels", .object(self.labels.map { JSONMember($0.name, .string($0.value)) })),
+        ]
+        if self.kind == .alert {
+            body.append(JSONMember("last_seen", .int(moment.milliseconds)))
+        }
+        if let validFor = self.validFor {
+            body.append(JSONMember("valid_for", .int(validFor.count)))
+        }
+        var row = AlertRow(
+            runbook: runbook,
+            subject: self.subject,
+            began: self.began,
+            at: moment.milliseconds,
+            body: JSON.object(body).text,
+            delivery: self.delivery
+        )
+        row.isRepeated = self.kind == .alert
+        return row
+    }
+
+    fileprivate init?(stored row: AlertRow) {
+        guard
+            let json = try? JSON(parsing: row.body), let kind = json["kind"]?.stringValue.flatMap(PlanAlert.Kind.init),
+            let name = json["name"]?.stringValue, let members = json["labels"]?.members
+        else {
+            return nil
+        }
+        let labels = members.compactMap { member in member.value.stringValue.map { (member.name, $0) } }
+        self.init(
+            kind: kind,
+            name: name,
+            labels: Dictionary(labels) { first, _ in first },
+            isFiring: true,
+            began: row.began
+        )
+    }
+}

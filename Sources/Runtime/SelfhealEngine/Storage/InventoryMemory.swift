@@ -1,0 +1,41 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ClusterWatch
+import RunJournal
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+
+/// Remembers which nodes the configuration had, because one that has lost many of them is more often a mistake than a decision.
+///
+/// Of a list that was cut in half by accident every share, majority and quorum is another one, and what starts by itself would act on that.
+extension Engine {
+    private static let nodesKey = "watched_nodes"
+
+    /// Freezes everything when many nodes are gone since the last time; a person who lifts that has looked.
+    ///
+    /// - Returns: the freeze, if this is a reason for it; one that was there has both reasons then.
+    package func compareNodes() async throws -> Freeze? {
+        let now = self.configuration.inventory.nodes.map(\.name.text)
+        let text = try await self.store.setting(Self.nodesKey) ?? ""
+        var before: [String] = []
+        if case .array(let names) = try? JSON(parsing: Array(text.utf8)) {
+            before = names.compactMap(\.stringValue)
+        }
+        guard now != before else {
+            return nil
+        }
+        var freeze: Freeze?
+        if let loss = InventoryLoss(from: before, to: now) {
+            let old = try await self.freeze()
+            let reason = old.map { "\($0.because); besides, \(loss.text)" } ?? loss.text
+            let new = Freeze(by: old?.by ?? Self.watchName, because: reason, since: old?.since ?? self.clock.now)
+            // First, so that an end in between loses nothing but the reason.
+            try await self.freezes.keep(new)
+            freeze = new
+        }
+        try await self.store.setSetting(Self.nodesKey, to: JSON.array(now.map { .string($0) }).text)
+        return freeze
+    }
+}

@@ -1,0 +1,309 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import CurlTransfer
+import Foundation
+import Probes
+import RunCore
+import RunPlan
+import RunVocabulary
+import SSHClient
+import TestSupport
+import Testing
+
+@testable import LiveProbes
+
+
+/// Questions about pods, put to a server that answers as the API of Kubernetes does, and to others that do not.
+@Suite struct KubernetesProbeTests {
+    private typealias Question = KubernetesQuestion<String>
+
+    private static func look(
+        _ question: Question,
+        _ access: KubernetesAccess?,
+        timeout: Milliseconds = .minutes(5)
+    ) async throws -> [String: Fact] {
+        let prober = try SocketProber()
+        let client = try SSHClient()
+        let transfer = CurlTransfer()
+        let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
+        var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [], services: [])
+        inventory.kubernetes = access
+        let order = ProbeOrder(question: .kubernetes(question), targets: [], timeout: timeout)
+        let reports = await runner.probe(order, in: inventory)
+        await transfer.shutdown()
+        await client.shutDown()
+        await prober.shutdown()
+        return try #require(reports.first).facts
+    }
+
+    /// Answers each path with what is given for it, as the API does: 404 with a status object for what is not there.
+    private static func server(
+        _ answers: [String: String],
+        token: String? = nil
+    ) throws -> (server: ScriptedServer, access: KubernetesAccess) {
+        let answers = answers.merging(["/api/v1/namespaces/kafka": #"{"kind":"Namespace"}"#]) { own, _ in own }
+        let server = try ScriptedServer { connection, _ in
+            while let request = connection.request() {
+                let path = request.head.first?.split(separator: " ").dropFirst().first.map(String.init) ?? ""
+                let isKnown =
+                    token.map { token in
+                        request.head.contains { $0.lowercased() == "authorization: bearer \(token)".lowercased() }
+                    } ?? true
+                guard isKnown else {
+                    connection.answer(
+                        "401 Unauthorized",
+                        body:
+                            #"{"kind":"Status","status":"Failure","message":"Unauthorized","reason":"Unauthorized","code":401}"#
+                    )
+                    continue
+                }
+                if let body = answers[path] {
+                    connection.answer("200 OK", body: body)
+                } else {
+                    let name = path.split(separator: "/").last ?? ""
+                    connection.answer("404 Not Found", body: Self.notFound(String(name)))
+                }
+            }
+        }
+        return (server, KubernetesAccess(url: "http://127.0.0.1:\(server.port)"))
+    }
+
+    private static func notFound(_ name: String) -> String {
+        #"{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure","message":"pods \"\#(name)\" not found","#
+            + #""reason":"NotFound","details":{"name":"\#(name)","kind":"pods"},"code":404}"#
+    }
+
+    /// A pod as the API tells it, without what nobody here reads.
+    private static func pod(
+        _ name: String,
+        in namespace: String = "kafka",
+        ready: String = "True",
+        phase: String = "Running",
+        restarts: Int = 0,
+        waiting: String? = nil,
+        isLeaving: Bool = false,
+        kind: String = #""kind":"Pod","apiVersion":"v1","#
+    ) -> String {
+        let state = waiting.map { #"{"waiting":{"reason":"\#($0)"}}"# } ?? #"{"running":{}}"#
+        let leaving = isLeaving ? #","deletionTimestamp":"2026-01-01T00:00:00Z""# : ""
+        return #"{\#(kind)"metadata":{"name":"\#(name)","namespace":"\#(namespace)"\#(leaving)},"#
+            + #""status":{"phase":"\#(phase)","conditions":[{"type":"Initialized","status":"True"},"#
+            + #"{"type":"Ready","status":"\#(ready)"\#(ready == "True" ? "" : #","reason":"ContainersNotReady""#)}],"#
+            + #""containerStatuses":[{"name":"kafka","restartCount":\#(restarts),"state":\#(state)}]}}"#
+    }
+
+    private static func list(_ pods: [String], metadata: String = #"{"resourceVersion":"7"}"#) -> String {
+        #"{"kind":"PodList","apiVersion":"v1","metadata":\#(metadata),"items":[\#(pods.joined(separator: ","))]}"#
+    }
+
+    @Test func `a pod is ready, or it is said why it is not`() async throws {
+        let path = "/api/v1/namespaces/kafka/pods"
+        let (server, access) = try Self.server([
+            "\(path)/kafka-0": Self.pod("kafka-0", restarts: 3),
+            "\(path)/kafka-1": Self.pod("kafka-1", ready: "False", restarts: 17, waiting: "CrashLoopBackOff"),
+            "\(path)/kafka-2": Self.pod("kafka-2", isLeaving: true),
+        ])
+        defer { server.stop() }
+        let ready = try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), access)
+        #expect(ready["answered"] == .bool(true) && ready["ready"] == .bool(true), "\(ready)")
+        #expect(ready["phase"] == .string("Running") && ready["restarts"] == .int(3) && ready["problem"] == .string(""))
+        let sick = try await Self.look(Question(namespace: "kafka", pod: "kafka-1"), access)
+        #expect(sick["ready"] == .bool(false) && sick["reason"] == .string("CrashLoopBackOff"), "\(sick)")
+        #expect(sick["not_ready"] == .strings(["kafka-1"]) && sick["ready_pods"] == .int(0))
+        let leaving = try await Self.look(Question(namespace: "kafka", pod: "kafka-2"), access)
+        #expect(leaving["ready"] == .bool(false) && leaving["reason"] == .string("Terminating"), "\(leaving)")
+        // That it is not there is an answer.
+        let gone = try await Self.look(Question(namespace: "kafka", pod: "kafka-3"), access)
+        #expect(gone["ready"] == .bool(false) && gone["pods"] == .int(0), "\(gone)")
+        #expect(gone["problem"] == .string("there is no pod 'kafka-3' in 'kafka'"))
+    }
+
+    @Test func `pods are chosen by their labels, and those that have ended do not count`() async throws {
+        let path = "/api/v1/namespaces/kafka/pods?labelSelector="
+        // The elements of a list do not say what they are.
+        let pods = [
+            Self.pod("kafka-0", restarts: 1, kind: ""),
+            Self.pod("kafka-1", ready: "False", phase: "Pending", restarts: 2, kind: ""),
+            Self.pod("job", ready: "False", phase: "Succeeded", kind: ""),
+            Self.pod("evicted", ready: "False", phase: "Failed", kind: ""),
+        ]
+        let (server, access) = try Self.server([
+            "\(path)app%3Dkafka%2Ctier%20in%20%28a%29": Self.list(pods), "\(path)app%3Dnothing": Self.list([]),
+            "\(path)app%3Dmore": Self.list([pods[0]], metadata: #"{"continue":"abc"}"#),
+            "\(path)app%3Dstrange": Self.list([Self.pod("kafka-0", in: "other", kind: "")]),
+        ])
+        defer { server.stop() }
+        func look(_ selector: String) async throws -> [String: Fact] {
+            try await Self.look(Question(namespace: "kafka", selector: selector), access)
+        }
+        let some = try await look("app=kafka,tier in (a)")
+        #expect(some["pods"] == .int(2) && some["ready_pods"] == .int(1) && some["ready"] == .bool(false), "\(some)")
+        #expect(some["not_ready"] == .strings(["kafka-1"]) && some["restarts"] == .int(3))
+        #expect(some["phase"] == .unknown("the pods are in several phases"))
+        // A slip in the labels looks like a service that is gone.
+        let none = try await look("app=nothing")
+        #expect(none["pods"] == .int(0) && none["ready"] == nil && none.problemText == "no pod has these labels")
+        for selector in ["app=more", "app=strange"] {
+            let facts = try await look(selector)
+            #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
+        }
+    }
+
+    @Test func `a missing pod is a fact only in a namespace that exists`() async throws {
+        let forbidden = #"{"kind":"Status","reason":"Forbidden"}"#
+        let (server, access) = try Self.server([
+            "/api/v1/namespaces/kafak/pods?labelSelector=a": Self.list([]),
+            "/api/v1/namespaces/busy/pods?limit=1": Self.list([Self.pod("other", in: "busy")]),
+            "/api/v1/namespaces/hidden": forbidden, "/api/v1/namespaces/hidden/pods?limit=1": Self.list([]),
+            "/api/v1/pods?limit=1": Self.list([]),
+        ])
+        defer { server.stop() }
+        for question in [Question(namespace: "kafak", pod: "kafka-0"), Question(namespace: "kafak", selector: "a")] {
+            let facts = try await Self.look(question, access)
+            #expect(facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
+            #expect(facts.problemText == "the namespace 'kafak' does not exist")
+        }
+        #expect(try await Self.look(Question(namespace: "busy", pod: "kafka-0"), access)["ready"] == .bool(false))
+        let hidden = try await Self.look(Question(namespace: "hidden", pod: "kafka-0"), access)
+        #expect(hidden["ready"] == nil && hidden.problemText.contains("may not exist"), "\(hidden)")
+
+        // A Role, unlike a ClusterRole, proves that its namespace exists.
+        let (other, scoped) = try Self.server([
+            "/api/v1/namespaces/kafka": forbidden, "/api/v1/namespaces/kafka/pods?limit=1": Self.list([]),
+            "/api/v1/pods?limit=1": forbidden,
+        ])
+        defer { other.stop() }
+        #expect(try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), scoped)["ready"] == .bool(false))
+    }
+
+    @Test func `a failing init container gives the reason and the restarts`() throws {
+        let pod = Self.pod("kafka-0", ready: "False", phase: "Pending", waiting: "PodInitializing").replacing(
+            #""containerStatuses""#,
+            with: #""initContainerStatuses":[{"restartCount":0,"state":{"terminated":{"exitCode":0}}},"#
+                + #"{"restartCount":17,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}],"containerStatuses""#
+        )
+        let facts = KubernetesAnswer(Question(namespace: "kafka", pod: "kafka-0"), 200, try JSON(parsing: pod)).facts
+        #expect(facts["reason"] == .string("Init:CrashLoopBackOff") && facts["restarts"] == .int(17), "\(facts)")
+    }
+
+    @Test func `the token is read for each question`() async throws {
+        let path = "/api/v1/namespaces/kafka/pods/kafka-0"
+        let (server, open) = try Self.server([path: Self.pod("kafka-0")], token: "second")
+        defer { server.stop() }
+        try await ProbeBench.inFolder { folder in
+            var access = open
+            access.token = .file("\(folder)/token")
+            let question = Question(namespace: "kafka", pod: "kafka-0")
+            let missing = try await Self.look(question, access)
+            #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/token"), "\(missing)")
+            try "first\n".write(toFile: "\(folder)/token", atomically: true, encoding: .utf8)
+            let refused = try await Self.look(question, access)
+            #expect(refused["answered"] == .bool(true) && refused["ready"] == nil, "\(refused)")
+            #expect(refused.problemText == "Unauthorized: Unauthorized")
+            try "second\n".write(toFile: "\(folder)/token", atomically: true, encoding: .utf8)
+            #expect(try await Self.look(question, access)["ready"] == .bool(true))
+        }
+    }
+
+    // Goal: nothing that a server sends is taken for a pod that it is not.
+    @Test(arguments: [
+        "", "{}", "null", "<html>", #"{"kind":"Pod"}"#, #"{"kind":"PodList","items":5}"#,
+        #"{"kind":"Pod","metadata":{"name":"kafka-0","namespace":"kafka"},"status":{}}"#,
+        KubernetesProbeTests.pod("kafka-1"), KubernetesProbeTests.pod("kafka-0", in: "other"),
+        KubernetesProbeTests.list([KubernetesProbeTests.pod("kafka-0")]),
+        #"{"kind":"Status","reason":"Forbidden","message":"pods \"kafka-0\" is forbidden","code":403}"#,
+        "{\"kind\":" + String(repeating: "[", count: 100_000),
+    ])
+    func `an answer of another form tells nothing of the pod`(body: String) async throws {
+        let (server, access) = try Self.server(["/api/v1/namespaces/kafka/pods/kafka-0": body])
+        defer { server.stop() }
+        let facts = try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), access)
+        #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
+        #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
+    }
+
+    @Test func `what cannot be asked is said, and silence and refusal say nothing of the pod`() async throws {
+        let question = Question(namespace: "kafka", pod: "kafka-0")
+        let nobody = try await Self.look(question, nil)
+        #expect(nobody.problemText.contains("kubernetes: { url"), "\(nobody)")
+        let path = try await Self.look(
+            Question(namespace: "kafka", pod: "../secrets"),
+            KubernetesAccess(url: "http://127.0.0.1:1")
+        )
+        #expect(path.problemText.contains("'../secrets'"), "\(path)")
+
+        let endless = try ScriptedServer { connection, _ in
+            guard connection.request() != nil else { return }
+            connection.send("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n")
+            for _ in 0..<400 { connection.send(Array(repeating: 0x20, count: 1 << 16)) }
+        }
+        defer { endless.stop() }
+        let long = try await Self.look(question, KubernetesAccess(url: "http://127.0.0.1:\(endless.port)"))
+        #expect(long["ready"] == nil && !long.problemText.isEmpty, "\(long)")
+
+        // One byte now and then is no answer within the time.
+        let slow = try ScriptedServer { connection, _ in
+            guard connection.request() != nil else { return }
+            connection.send("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{")
+            connection.waitUntilClosed()
+        }
+        defer { slow.stop() }
+        let late = try await Self.look(
+            question,
+            KubernetesAccess(url: "http://127.0.0.1:\(slow.port)"),
+            timeout: Milliseconds(300)
+        )
+        #expect(late["answered"] == nil && late["ready"] == nil && !late.problemText.isEmpty, "\(late)")
+
+        try await ProbeBench.withClosedPort { port in
+            let access = KubernetesAccess(url: "http://127.0.0.1:\(port)")
+            let facts = try await Self.look(question, access)
+            #expect(facts["answered"] == .bool(false) && facts["ready"] == nil, "\(facts)")
+            // Kubernetes that refuses is not a broker that does.
+            let node = Node(name: "kafka-0", host: "127.0.0.1", roles: ["kafka_broker"])
+            let monitor = NodeMonitor(probe: .kubernetes(KubernetesQuestion(namespace: try Self.text("kafka"))))
+            let judged = monitor.judged(facts, about: node, asking: .kubernetes(question))
+            #expect(judged["serving"] == nil && judged["answered"] == nil, "\(judged)")
+        }
+    }
+
+    private static func text(_ text: String) throws -> Template {
+        Template(try #require(CELTemplate.parse(text).0), place: Place(line: 1, column: 1))
+    }
+
+    @Test func `over TLS, whoever is not vouched for tells nothing`() async throws {
+        try await ProbeBench.inFolder { folder in
+            let certificate = try MailSink.Certificate(in: folder)
+            let port = try TestServer.freePort()
+            try Self.pod("kafka-0").write(toFile: "\(folder)/kafka-0", atomically: true, encoding: .utf8)
+            let program = """
+                import http.server, ssl, sys
+                class Answers(http.server.BaseHTTPRequestHandler):
+                    def do_GET(self):
+                        body = open(sys.argv[3] + "/" + self.path.split("/")[-1], "rb").read()
+                        self.send_response(200)
+                        self.send_header("Content-Length", str(len(body)))
+                        self.end_headers()
+                        self.wfile.write(body)
+                    def log_message(self, *words):
+                        pass
+                server = http.server.ThreadingHTTPServer(("127.0.0.1", int(sys.argv[4])), Answers)
+                context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+                context.load_cert_chain(sys.argv[1], sys.argv[2])
+                server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+                server.serve_forever()
+                """
+            let words = ["-c", program, certificate.certificate, certificate.key, folder, "\(port)"]
+            try await ProbeBench.serving(port, "/usr/bin/python3", words) {
+                let question = Question(namespace: "kafka", pod: "kafka-0")
+                var access = KubernetesAccess(url: "https://127.0.0.1:\(port)")
+                let stranger = try await Self.look(question, access)
+                #expect(stranger["answered"] == nil && !stranger.problemText.isEmpty, "\(stranger)")
+                access.authorities = certificate.certificate
+                #expect(try await Self.look(question, access)["ready"] == .bool(true))
+            }
+        }
+    }
+}

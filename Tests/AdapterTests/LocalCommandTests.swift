@@ -1,0 +1,313 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+import HostCommands
+import RunCore
+import RunPorts
+import RunVocabulary
+import SSHClient
+import SystemIO
+import Testing
+
+/// Commands on the engine's own machine, which a process that outlives the engine starts without a shell.
+@Suite struct LocalCommandTests {
+    private final class Machine {
+        let folder = "/tmp/selfheal-local-\(UUID().uuidString.prefix(8))"
+        let memory = PretendMemory()
+
+        init() throws {
+            try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
+        }
+
+        deinit {
+            try? FileManager.default.removeItem(atPath: self.folder)
+        }
+
+        func engine(
+            term: UInt64 = 1,
+            supervisor: LocalSupervisor = LocalSupervisor(),
+            patience: ReceiptCommandRunner.Patience = ReceiptCommandRunner.Patience()
+        ) throws -> ReceiptCommandRunner {
+            ReceiptCommandRunner(
+                client: try SSHClient(),
+                term: Term(term),
+                family: "test",
+                localFolder: "\(self.folder)/effects",
+                supervisor: supervisor,
+                memory: self.memory,
+                patience: patience
+            )
+        }
+
+        func act(_ words: [String], as effect: EffectID = "run.step.here.1.0", directory: String? = nil) -> Act {
+            var act = Act(
+                effect: effect,
+                step: "step",
+                target: nil,
+                attempt: 1,
+                command: .arguments(words),
+                summary: "count",
+                effectClass: .changes,
+                repeating: .guarded,
+                timeout: .seconds(60),
+                askedAt: SystemWallClock().now
+            )
+            act.setting.directory = directory
+            return act
+        }
+
+        func receipt(_ file: String, of act: Act) -> [Substring] {
+            let text = try? String(contentsOfFile: "\(self.folder)/effects/\(act.effect)/\(file)", encoding: .utf8)
+            return (text ?? "").split(whereSeparator: \.isWhitespace)
+        }
+
+        /// How much a file of the receipt holds.
+        func size(_ file: String, of act: Act) -> Int {
+            var status = stat()
+            return stat("\(self.folder)/effects/\(act.effect)/\(file)", &status) == 0 ? Int(status.st_size) : 0
+        }
+
+        /// Waits until a file of the receipt is there, a minute at most.
+        func wait(for file: String, of act: Act) async throws {
+            try await self.wait { !self.receipt(file, of: act).isEmpty }
+        }
+
+        func wait(until condition: () -> Bool) async throws {
+            let end = ContinuousClock.now + .seconds(60)
+            while !condition(), ContinuousClock.now < end {
+                try await Task.sleep(for: .milliseconds(5))
+            }
+            try #require(condition())
+        }
+    }
+
+    @Test func `no process stands between the supervisor and the command`() async throws {
+        let machine = try Machine()
+        let act = machine.act(["sh", "-c", "cat /proc/$PPID/comm"])
+        let report = try await machine.engine().run(act, on: nil) { _ in }
+        #expect(report.standardOutput == "selfheal-superv\n")
+    }
+
+    @Test func `a command goes on without its engine, and the next one hears how it ended`() async throws {
+        let machine = try Machine()
+        let act = machine.act([
+            "sh", "-c", "until [ -e '\(machine.folder)/go' ]; do sleep 0.01; done; echo late; exit 7",
+        ])
+        do {
+            let first = try machine.engine()
+            let lost = Task { await first.run(act, on: nil) { _ in } }
+            try await machine.wait(for: "pid", of: act)
+            lost.cancel()
+            _ = await lost.value
+        }
+        // Nobody holds the first engine's supervisor any more.
+        _ = FileManager.default.createFile(atPath: "\(machine.folder)/go", contents: nil)
+        let report = try await machine.engine(term: 2).inquire(act, on: nil)
+        #expect(report.ending == .exited(status: 7))
+        #expect(report.standardOutput == "late\n")
+    }
+
+    /// An engine that has got ready to start commands, as the daemon does.
+    private func ready(_ machine: Machine, term: UInt64) async throws -> ReceiptCommandRunner {
+        let supervisor = LocalSupervisor()
+        let folder = "\(machine.folder)/effects"
+        await ReceiptCommandRunner.prepareReceipts(in: folder, term: Term(term), supervisor: supervisor)
+        return try machine.engine(term: term, supervisor: supervisor)
+    }
+
+    // Goal: a receipt whose folder was there before its command is as good as any other.
+    // Method: more commands at once than there are such folders, all of which the shell programs of a later engine are asked about.
+    @Test func `receipts that were made beforehand say the same as others`() async throws {
+        let machine = try Machine()
+        let engine = try await self.ready(machine, term: 1)
+        let spare = "\(machine.folder)/effects/.spare"
+        let before = try FileManager.default.contentsOfDirectory(atPath: spare)
+        #expect(!before.isEmpty)
+        let count = "\(machine.folder)/count"
+        let acts = (0..<before.count + 4).map { number in
+            let script = "echo \(number) >>'\(count)'; echo \(number); exit \(number)"
+            return machine.act(["sh", "-c", script], as: EffectID("run.step.here.\(number).0"))
+        }
+        await withTaskGroup { group in
+            for (number, act) in acts.enumerated() {
+                group.addTask {
+                    let report = await engine.run(act, on: nil) { _ in }
+                    #expect(report.ending == .exited(status: number))
+                    #expect(report.standardOutput == "\(number)\n")
+                }
+            }
+        }
+        let used = acts.filter { !machine.receipt("own.0", of: $0).isEmpty }
+        #expect(used.count == before.count)
+        let next = try machine.engine(term: 2)
+        for (number, act) in acts.enumerated() {
+            #expect(await next.inquire(act, on: nil).ending == .exited(status: number))
+        }
+        // Sent once more it is only asked about.
+        #expect(await next.run(acts[1], on: nil) { _ in }.ending == .exited(status: 1))
+        let lines = try String(contentsOfFile: count, encoding: .utf8).split(separator: "\n")
+        #expect(lines.count == acts.count)
+    }
+
+    @Test func `an engine that got ready before a newer one came starts nothing`() async throws {
+        let machine = try Machine()
+        let older = try await self.ready(machine, term: 1)
+        let newer = try await self.ready(machine, term: 2)
+        let act = machine.act(["touch", "\(machine.folder)/here"])
+        guard case .notSent = await older.run(act, on: nil, onOutput: { _ in }).ending else {
+            Issue.record("the store has seen a newer term")
+            return
+        }
+        #expect(!FileManager.default.fileExists(atPath: "\(machine.folder)/here"))
+        let next = machine.act(["true"], as: "run.step.here.2.0")
+        #expect(await newer.run(next, on: nil) { _ in }.ending == .exited(status: 0))
+    }
+
+    @Test func `whoever deletes the receipts of an engine that got ready does not stop it`() async throws {
+        let machine = try Machine()
+        let engine = try await self.ready(machine, term: 1)
+        try FileManager.default.removeItem(atPath: "\(machine.folder)/effects")
+        #expect(await engine.run(machine.act(["true"]), on: nil) { _ in }.ending == .exited(status: 0))
+    }
+
+    @Test func `a supervisor that was killed leaves its command in doubt, and the next command has a new one`()
+        async throws
+    {
+        let machine = try Machine()
+        let engine = try machine.engine()
+        let act = machine.act(["sh", "-c", "until [ -e '\(machine.folder)/go' ]; do sleep 0.01; done"])
+        async let report = engine.run(act, on: nil) { _ in }
+        try await machine.wait(for: "pid", of: act)
+        let supervisor = try #require(pid_t(machine.receipt("pid", of: act)[1]))
+        kill(supervisor, SIGKILL)
+        _ = FileManager.default.createFile(atPath: "\(machine.folder)/go", contents: nil)
+        guard case .inDoubt(_, mayStillRun: false) = await report.ending else {
+            Issue.record("nobody saw how it ended")
+            return
+        }
+        let next = machine.act(["true"], as: "run.step.here.2.0")
+        #expect(await engine.run(next, on: nil) { _ in }.ending == .exited(status: 0))
+    }
+
+    @Test func `after a restart of the machine no receipt proves that nothing ran`() async throws {
+        let machine = try Machine()
+        _ = try await machine.engine().run(machine.act(["true"], as: "run.other.here.1.0"), on: nil) { _ in }
+        let act = machine.act(["true"])
+        let place = "the engine's machine"
+        let pin = try #require(await machine.memory.incarnation(at: place))
+        let incarnation = pin.split(separator: " ")[0]
+        try await machine.memory.remember("\(incarnation) 00000000-0000-0000-0000-000000000000", at: place)
+        guard case .inDoubt = try await machine.engine(term: 2).inquire(act, on: nil).ending else {
+            Issue.record("its receipt may have been lost with the memory of the machine")
+            return
+        }
+        try await machine.memory.remember(pin, at: place)
+        guard case .notSent = try await machine.engine(term: 3).inquire(act, on: nil).ending else {
+            Issue.record("in the same boot a missing receipt is a proof")
+            return
+        }
+    }
+
+    // Goal: no command fills the disk on which the journal lies.
+    // Method: one prints 20 MB and ends at once; another leaves a child behind that prints as much, a little at a time.
+    @Test func `of endless output only both ends are kept, also of what a command leaves behind`() async throws {
+        let machine = try Machine()
+        let engine = try machine.engine()
+        let quick = machine.act(["sh", "-c", "echo first; head -c 20000000 /dev/zero; echo last"])
+        let report = await engine.run(quick, on: nil) { _ in }
+        #expect(report.ending == .exited(status: 0))
+        #expect(report.standardOutput.hasPrefix("first\n"))
+        #expect(report.standardOutput.hasSuffix("last\n"))
+        #expect(report.isOutputCut)
+        #expect(machine.size("out", of: quick) < 1_000_000)
+
+        let print =
+            "for i in $(seq 2000); do [ -e '\(machine.folder)/done' ] && exit; head -c 10000 /dev/zero; sleep 0.01; done"
+        let left = machine.act(["sh", "-c", "(\(print)) & exit 0"], as: "run.step.here.2.0")
+        #expect(await engine.run(left, on: nil) { _ in }.ending == .exited(status: 0))
+        try await machine.wait(until: { machine.size("out.tail", of: left) > 0 })
+        _ = FileManager.default.createFile(atPath: "\(machine.folder)/done", contents: nil)
+    }
+
+    @Test func `a command has the engine's variables, but not its secrets`() async throws {
+        let machine = try Machine()
+        setenv("SELFHEAL_TEST_SECRET", "sesame", 1)
+        let supervisor = LocalSupervisor()
+        let engine = try machine.engine(supervisor: supervisor)
+        let words = ["sh", "-c", "echo ${SELFHEAL_TEST_SECRET-nothing} ${PATH:+path}"]
+        let before = await engine.run(machine.act(words), on: nil) { _ in }
+        #expect(before.standardOutput == "sesame path\n")
+        // PATH may well stand in a configuration, and nothing is found without it.
+        supervisor.environment = LocalEnvironment(without: ["SELFHEAL_TEST_SECRET", "PATH"])
+        let after = await engine.run(machine.act(words, as: "run.step.here.2.0"), on: nil) { _ in }
+        #expect(after.standardOutput == "nothing path\n")
+        var unguarded = machine.act(words, as: "run.step.here.3.0")
+        unguarded.repeating = .never
+        let plain = try await machine.engine(supervisor: supervisor).run(unguarded, on: nil) { _ in }
+        #expect(plain.standardOutput == "nothing path\n")
+    }
+
+    // Goal: a mount that does not answer holds up one command, and not all.
+    // Method: the supervisor is halted, as the kernel halts it while a command that it starts waits for such a mount.
+    @Test func `a command that does not begin is given up, and the next one does`() async throws {
+        let machine = try Machine()
+        var patience = ReceiptCommandRunner.Patience()
+        patience.start = .milliseconds(300)
+        let engine = try machine.engine(patience: patience)
+        let first = machine.act(["sh", "-c", "echo $PPID"])
+        let supervisor = try #require(pid_t(await engine.run(first, on: nil) { _ in }.standardOutput.dropLast()))
+        kill(supervisor, SIGSTOP)
+        defer { kill(supervisor, SIGCONT) }
+        let held = await engine.run(machine.act(["true"], as: "run.step.here.2.0"), on: nil) { _ in }
+        guard case .notSent(let reason) = held.ending else {
+            Issue.record("\(held)")
+            return
+        }
+        #expect(reason.contains("hangs on a mount"))
+        let next = await engine.run(machine.act(["true"], as: "run.step.here.3.0"), on: nil) { _ in }
+        #expect(next.ending == .exited(status: 0))
+    }
+
+    // Goal: a command has no more time because it, or somebody else, has filled the disk.
+    @Test(.enabled(if: geteuid() == 0, "needs root, to mount"))
+    func `on a full disk a command ends in time, too`() async throws {
+        let machine = try Machine()
+        #expect(mount("tmpfs", machine.folder, "tmpfs", 0, "size=2m") == 0)
+        defer { umount2(machine.folder, Int32(MNT_DETACH)) }
+        var act = machine.act(["sh", "-c", "cat /dev/zero >'\(machine.folder)/ballast'; sleep 60"])
+        act.timeout = .seconds(1)
+        #expect(try await machine.engine().run(act, on: nil) { _ in }.ending == .timedOut)
+    }
+
+    @Test func `what cannot be started says so as a shell does`() async throws {
+        let machine = try Machine()
+        let engine = try machine.engine()
+        let absent = await engine.run(machine.act(["no-such-program"]), on: nil) { _ in }
+        #expect(absent.ending == .exited(status: 127))
+        #expect(absent.standardError == "no-such-program: not found\n")
+        let folder = await engine.run(machine.act([machine.folder], as: "run.step.here.2.0"), on: nil) { _ in }
+        #expect(folder.ending == .exited(status: 126))
+        let nowhere = machine.act(["true"], as: "run.step.here.3.0", directory: "\(machine.folder)/none")
+        guard case .notSent(let reason) = await engine.run(nowhere, on: nil, onOutput: { _ in }).ending else {
+            Issue.record("it has no folder to run in")
+            return
+        }
+        #expect(reason.contains("\(machine.folder)/none: No such file or directory"))
+    }
+
+    @Test func `many commands at once each have their own end`() async throws {
+        let machine = try Machine()
+        let engine = try machine.engine()
+        let endings = await withTaskGroup(of: (Int, CommandReport.Ending).self) { group in
+            for number in 0..<60 {
+                let act = machine.act(["sh", "-c", "exit \(number)"], as: EffectID("run.step.here.\(number).0"))
+                group.addTask { (number, await engine.run(act, on: nil) { _ in }.ending) }
+            }
+            return await group.reduce(into: [Int: CommandReport.Ending]()) { $0[$1.0] = $1.1 }
+        }
+        for number in 0..<60 {
+            #expect(endings[number] == .exited(status: number))
+        }
+    }
+}

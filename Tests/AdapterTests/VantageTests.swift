@@ -1,0 +1,37 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CurlTransfer
+import Foundation
+import Probes
+import RunCore
+import RunPlan
+import RunVocabulary
+import SSHClient
+import TestSupport
+import Testing
+
+@testable import LiveProbes
+
+
+/// Nodes that are silent for us, and what another one says of them that a real sshd leads to.
+@Suite struct VantageTests {
+    @Test func `who takes connections and does not answer stays unknown, and nobody else is asked`() async throws {
+        let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
+        defer { silent.stop() }
+        var node = ProbeBench.node()
+        node.ports["http"] = Int(silent.port)
+        let question = HTTPQuestion(url: nil, port: "http", path: nil)
+        node.monitors = [NodeMonitor(probe: .http(question), timeout: Milliseconds(300))]
+        var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [node], services: [])
+        inventory.vantage = ["nobody"]
+        let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
+        let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
+        let facts = await runner.look(at: node.name, by: "", in: inventory).facts
+        await transfer.shutdown()
+        await client.shutDown()
+        await prober.shutdown()
+        #expect(facts["serving"] == nil && facts["health"] == nil, "\(facts)")
+        #expect(facts.problemText.hasSuffix("; it takes connections and does not answer"), "\(facts)")
+    }
+}
