@@ -105,7 +105,7 @@ let package = Package(
         module("Base/RunVocabulary"),
         module("Base/RunbookSource"),
         wrapper("Base/RunbookYAML", ["CLibYAML", "RunbookSource"]),
-        module("Base/CELExpressions"),
+        module("Base/CELExpressions", ["RunVocabulary"]),
         module("Base/CronCalendar", ["RunVocabulary"]),
 
         // Language: the runbook compiler, the configuration and the language server. Pure.
@@ -173,7 +173,7 @@ let package = Package(
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["RunVocabulary"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
-        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh"]),
+        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "RunVocabulary"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary"]),
         module(
             "Adapters/HTTPRequests",

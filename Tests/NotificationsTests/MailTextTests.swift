@@ -94,7 +94,7 @@ import Testing
         (4_102_444_800_000, "2100-01-01T00:00:00.000Z", "Fri, 1 Jan 2100 00:00:00 +0000"),
     ])
     func `moments are written as calendars have them`(milliseconds: Int64, rfc3339: String, rfc5322: String) {
-        let time = CivilTime(unixMilliseconds: milliseconds)
+        let time = CivilDateTime(unixMilliseconds: milliseconds)
         #expect(time.rfc3339 == rfc3339)
         #expect(time.rfc5322 == rfc5322)
     }

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// Reads what libcurl tells of a certificate.
 enum CertificateText {
     /// Most characters of one text.
     private static let lengthLimit = 300
-    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-
     static func peer(_ lines: [String]) -> TLSHandshake.Peer {
         var peer = TLSHandshake.Peer()
         for line in lines {
@@ -39,20 +39,15 @@ enum CertificateText {
     /// Seconds since 1970 of `Nov  1 09:08:07 2026 GMT`; nothing for what is no such date.
     static func seconds(_ text: Substring) -> Int64? {
         let parts = text.split(separator: " ")
-        guard parts.count == 5, parts[4] == "GMT", let month = self.months.firstIndex(of: String(parts[0])),
+        guard parts.count == 5, parts[4] == "GMT",
+            let month = CivilDateTime.monthNames.firstIndex(of: String(parts[0])),
             let day = Int64(parts[1]), (1...31).contains(day), let year = Int64(parts[3]), (1...9999).contains(year)
         else { return nil }
         let clock = parts[2].split(separator: ":").compactMap { Int64($0) }
         guard clock.count == 3, (0...23).contains(clock[0]), (0...59).contains(clock[1]), (0...60).contains(clock[2])
         else { return nil }
-        return self.days(year, Int64(month) + 1, day) * 86_400 + clock[0] * 3_600 + clock[1] * 60 + clock[2]
-    }
-
-    /// Days since 1970; the year begins in March, so that a leap day is its last.
-    private static func days(_ year: Int64, _ month: Int64, _ day: Int64) -> Int64 {
-        let year = month <= 2 ? year - 1 : year
-        let months = (month + 9) % 12
-        return year * 365 + year / 4 - year / 100 + year / 400 + (months * 306 + 5) / 10 + day - 1 - 719_468
+        let days = CivilTime.day(CivilTime.Date(year: year, month: month + 1, day: Int(day)))
+        return days * 86_400 + clock[0] * 3_600 + clock[1] * 60 + clock[2]
     }
 
     static func cleaned(_ text: some StringProtocol) -> String {

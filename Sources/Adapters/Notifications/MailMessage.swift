@@ -17,7 +17,7 @@ struct MailMessage: Hashable, Sendable {
         var head = "From: \(sender.headerText)\r\n"
         head += "To: \(recipients.map(\.headerText).joined(separator: ",\r\n "))\r\n"
         head += MailText.header("Subject", "[\(severity)] \(notice.title)")
-        head += "Date: \(CivilTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
+        head += "Date: \(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"
         // All notices of a run hang on one thread, though none of them starts it.
         head += "References: <\(Self.identifier("run", runID))@\(sender.domain)>\r\n"

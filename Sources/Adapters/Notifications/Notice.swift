@@ -116,7 +116,7 @@ extension Notice {
                 "facts",
                 .array(self.facts.map { ["name": .string($0.name), "value": .string($0.value)] })
             ),
-            JSONMember("at", .string(CivilTime(unixMilliseconds: self.unixMilliseconds).rfc3339)),
+            JSONMember("at", .string(CivilDateTime(unixMilliseconds: self.unixMilliseconds).rfc3339)),
         ])
     }
 
@@ -126,7 +126,7 @@ extension Notice {
         lines.append("runbook: \(self.runbook)")
         lines.append("run: \(self.run)")
         if let step { lines.append("step: \(step)") }
-        lines.append("at: \(CivilTime(unixMilliseconds: self.unixMilliseconds).rfc3339)")
+        lines.append("at: \(CivilDateTime(unixMilliseconds: self.unixMilliseconds).rfc3339)")
         lines += self.facts.map { "\($0.name): \($0.value)" }
         return lines.joined(separator: "\n")
     }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// A recurring time in the five fields of cron: minute, hour, day of the month, month, day of the week.
 ///
 /// If both days are restricted, either one is enough, as in cron. A field is restricted unless it begins with `*` or is `?`.

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// When clocks are set every year, as in `CET-1CEST,M3.5.0,M10.5.0/3`, the notation of POSIX for `TZ`.
 struct YearlyRule: Hashable, Sendable {
     private struct Summer: Hashable, Sendable {

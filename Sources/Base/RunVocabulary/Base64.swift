@@ -17,11 +17,23 @@ package enum Base64 {
         return String(decoding: result, as: UTF8.self)
     }
 
-    /// Nothing for what is no base64 from its first character to its last.
+    /// Decodes text, or returns `nil` if it is not Base64; the padding may be left out.
     package static func bytes(_ text: some StringProtocol) -> [UInt8]? {
+        let digits = Array(text.utf8)
+        let padding = digits.reversed().prefix { $0 == UInt8(ascii: "=") }.count
+        let hasValidLength = padding == 0 ? digits.count % 4 != 1 : padding <= 2 && digits.count.isMultiple(of: 4)
         var decoder = Base64Decoder()
-        guard text.utf8.count.isMultiple(of: 4), decoder.add(Array(text.utf8)[...]) else { return nil }
-        return decoder.bytes
+        return hasValidLength && decoder.add(digits[...]) ? decoder.bytes : nil
+    }
+
+    /// Decodes at most `limit` bytes, and accepts only the one canonical text of those bytes.
+    ///
+    /// Keys are decoded this way, so that two different texts never mean the same key.
+    package static func canonicalBytes(_ text: some StringProtocol, limit: Int) -> [UInt8]? {
+        guard text.utf8.count / 4 * 3 <= limit + 2, let bytes = self.bytes(text), bytes.count <= limit else {
+            return nil
+        }
+        return self.text(bytes).utf8.elementsEqual(text.utf8) ? bytes : nil
     }
 }
 

@@ -26,7 +26,7 @@ enum CELExchange {
         case .uint(let value): self.typed("uint", .string("\(value)"))
         case .double(let value): self.typed("double", .double(value))
         case .string(let value): self.typed("string", .string(value))
-        case .bytes(let value): self.typed("bytes", .string(CELBase64.text(value)))
+        case .bytes(let value): self.typed("bytes", .string(Base64.text(value)))
         case .timestamp(let value): self.typed("timestamp", .string(value.text))
         case .duration(let value): self.typed("duration", .string(value.secondsText))
         case .type(let name): self.typed("type", .string(name))
@@ -106,7 +106,7 @@ enum CELExchange {
             case "uint": UInt64(text).map { .uint($0) }
             case "double": self.double(node)
             case "string": node.scalar.map { .string($0.text) }
-            case "bytes": CELBase64.bytes(text).map { .bytes($0) }
+            case "bytes": Base64.bytes(text).map { .bytes($0) }
             case "timestamp", "google.protobuf.Timestamp": CELTimestamp(parsing: text).map { .timestamp($0) }
             case "duration", "google.protobuf.Duration": CELDuration(parsing: text).map { .duration($0) }
             case "type": node.scalar.map { .type($0.text) }

@@ -141,11 +141,17 @@ struct SecretMask: Sendable {
             guard groups.count >= 6 else {
                 continue
             }
-            encodings.append(self.base64(groups, "+/"))
-            encodings.append(self.base64(groups, "-_"))
+            let standard = Array(Base64.text(groups).utf8)
+            encodings.append(standard)
+            encodings.append(standard.map { Self.urlSafeDigits[$0] ?? $0 })
         }
         return encodings
     }
+
+    /// The digits that differ in the URL-safe alphabet of Base64.
+    private static let urlSafeDigits: [UInt8: UInt8] = [
+        UInt8(ascii: "+"): UInt8(ascii: "-"), UInt8(ascii: "/"): UInt8(ascii: "_"),
+    ]
 
     private static func hexadecimal(_ bytes: [UInt8], _ digits: [UInt8]) -> [UInt8] {
         bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
@@ -170,15 +176,6 @@ struct SecretMask: Sendable {
             case UInt8(ascii: " "): Array(blank.utf8)
             default: kept.utf8.contains(byte) ? [byte] : [UInt8(ascii: "%")] + self.hexadecimal([byte], digits)
             }
-        }
-    }
-
-    /// Of a whole number of groups.
-    private static func base64(_ bytes: [UInt8], _ last: String) -> [UInt8] {
-        let letters = Array(("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789" + last).utf8)
-        return stride(from: 0, to: bytes.count, by: 3).flatMap { start -> [UInt8] in
-            let group = bytes[start..<(start + 3)].reduce(0) { $0 << 8 | Int($1) }
-            return [18, 12, 6, 0].map { letters[group >> $0 & 63] }
         }
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CLibssh
+import RunVocabulary
 
 /// Our half of a key pair, in libssh's hands.
 ///
@@ -38,7 +39,7 @@ internal import CLibssh
         var imported: ssh_key?
         defer { unsafe ssh_key_free(imported) }
         let type = unsafe ssh_key_type_from_name(certificate.type)
-        guard unsafe ssh_pki_import_cert_base64(Base64.encode(certificate.blob), type, &imported) == SSH_OK else {
+        guard unsafe ssh_pki_import_cert_base64(Base64.text(certificate.blob), type, &imported) == SSH_OK else {
             return false
         }
         return unsafe ssh_pki_copy_cert_to_privkey(imported, self.pointer) == SSH_OK

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// Asks a server for its host certificate, by beginning a key exchange (RFC 4253 and RFC 5656).
 ///
 /// libssh removes certificate algorithms from its offer, so a server never shows it a certificate. The server sends the certificate
@@ -31,8 +33,8 @@ struct HostCertificateFetch {
     ]
     private static let curve25519Base = [9] + [UInt8](repeating: 0, count: 31)
     private static let nistp256Base =
-        Base64.decode(
-            "BGsX0fLhLEJH+Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT+NC4v4af5uO5+tKfA+eFivOM1drMV7Oy7ZAaDe/UfU=".utf8,
+        Base64.canonicalBytes(
+            "BGsX0fLhLEJH+Lzm5WOkQPJ3A32BLeszoPShOUXYmMKWT+NC4v4af5uO5+tKfA+eFivOM1drMV7Oy7ZAaDe/UfU=",
             limit: 65
         ) ?? []
 

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CLibssh
+import RunVocabulary
 
 /// Judges the key that a server has proved to hold.
 enum HostKeyCheck {
@@ -59,7 +60,7 @@ extension SSHPublicKey {
             unsafe ssh_clean_pubkey_hash(&hash)
         }
         let type = unsafe ssh_key_type_from_name(self.type)
-        guard unsafe ssh_pki_import_pubkey_base64(Base64.encode(self.blob), type, &key) == SSH_OK,
+        guard unsafe ssh_pki_import_pubkey_base64(Base64.text(self.blob), type, &key) == SSH_OK,
             unsafe ssh_get_publickey_hash(key, SSH_PUBLICKEY_HASH_SHA256, &hash, &length) == 0,
             let text = unsafe ssh_get_fingerprint_hash(SSH_PUBLICKEY_HASH_SHA256, hash, length)
         else { return "(a damaged key)" }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Glibc
+import RunVocabulary
 
 /// The keys that a host may prove itself with, and those that prove nothing any more.
 struct HostKeyPins: Hashable, Sendable {
@@ -129,8 +130,8 @@ struct KnownHosts: Sendable {
             return .patterns(text.lowercased().utf8.split(separator: UInt8(ascii: ",")).map(Array.init))
         }
         let parts = text.split(separator: "|", omittingEmptySubsequences: false)
-        guard parts.count == 4, parts[1] == "1", let salt = Base64.decode(parts[2].utf8, limit: 64),
-            let hash = Base64.decode(parts[3].utf8, limit: 64), hash.count == 20
+        guard parts.count == 4, parts[1] == "1", let salt = Base64.canonicalBytes(parts[2], limit: 64),
+            let hash = Base64.canonicalBytes(parts[3], limit: 64), hash.count == 20
         else {
             throw FormatError(line: number, message: "its hashed name is damaged")
         }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 /// An OpenSSH certificate, as described in OpenSSH's `PROTOCOL.certkeys`.
 ///
 /// Parsing proves nothing; ``HostCertificateCheck`` decides whether a host's certificate is trusted.
@@ -30,7 +32,7 @@ struct SSHCertificate: Hashable, Sendable {
     /// Reads a line of a `-cert.pub` file.
     init?(line: String) {
         let words = line.split(whereSeparator: \.isWhitespace)
-        guard words.count >= 2, let blob = Base64.decode(words[1].utf8, limit: Self.byteLimit) else { return nil }
+        guard words.count >= 2, let blob = Base64.canonicalBytes(words[1], limit: Self.byteLimit) else { return nil }
         self.init(blob: blob)
         guard self.type == words[0] else { return nil }
     }

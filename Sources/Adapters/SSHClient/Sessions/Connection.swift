@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CLibssh
+import RunVocabulary
 
 /// One libssh session and everything that must live as long as it: allocated here, freed here, and nowhere else.
 ///
@@ -126,7 +127,7 @@ internal import CLibssh
         guard unsafe ssh_get_server_publickey(self.session, &key) == SSH_OK,
             unsafe ssh_pki_export_pubkey_base64(key, &text) == SSH_OK,
             let text = unsafe text,
-            let blob = unsafe Base64.decode(String(cString: text).utf8, limit: SSHPublicKey.byteLimit)
+            let blob = unsafe Base64.canonicalBytes(String(cString: text), limit: SSHPublicKey.byteLimit)
         else {
             throw SSHPublicKey.FormatError(message: "the server's host key cannot be read")
         }

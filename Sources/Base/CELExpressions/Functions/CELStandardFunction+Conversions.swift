@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 extension CELStandardFunction {
     static let conversions: [CELStandardFunction] = [
         CELStandardFunction([.function("dyn", [.parameter("T")], .dyn)], takesUncertain: true) {
@@ -56,7 +58,7 @@ extension CELStandardFunction {
                 return nil
             }
             try cost.spend(bytes: bytes.count)
-            return .string(CELBase64.text(bytes))
+            return .string(Base64.text(bytes))
         },
         CELStandardFunction([.function("base64.decode", [.string], .bytes)]) {
             arguments,
@@ -65,7 +67,7 @@ extension CELStandardFunction {
                 return nil
             }
             try cost.spend(bytes: text.utf8.count)
-            guard let bytes = CELBase64.bytes(text) else {
+            guard let bytes = Base64.bytes(text) else {
                 throw Self.unreadable(text, as: "text in base64")
             }
             return .bytes(bytes)

@@ -1,13 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 extension CELStandardFunction {
     static let times: [CELStandardFunction] = [
-        part("getFullYear") { date, _ in date.year },
-        part("getMonth") { date, _ in date.month - 1 },
-        part("getDate") { date, _ in date.day },
-        part("getDayOfMonth") { date, _ in date.day - 1 },
-        part("getDayOfWeek") { date, _ in date.weekday },
+        part("getFullYear") { time, _ in time.date.year },
+        part("getMonth") { time, _ in Int64(time.date.month) - 1 },
+        part("getDate") { time, _ in Int64(time.date.day) },
+        part("getDayOfMonth") { time, _ in Int64(time.date.day) - 1 },
+        part("getDayOfWeek") { date, _ in Int64(date.weekday) },
         part("getDayOfYear") { date, _ in date.dayOfYear },
         part("getHours", of: { $0 / 3_600_000_000_000 }, { date, _ in date.secondOfDay / 3_600 }),
         part("getMinutes", of: { $0 / 60_000_000_000 }, { date, _ in date.secondOfDay / 60 % 60 }),
@@ -23,7 +25,7 @@ extension CELStandardFunction {
     private static func part(
         _ name: String,
         of duration: (@Sendable (Int64) -> Int64)? = nil,
-        _ timestamp: @escaping @Sendable (CELCalendarDate, Int64) -> Int64
+        _ timestamp: @escaping @Sendable (CivilDateTime, Int64) -> Int64
     ) -> CELStandardFunction {
         var overloads: [CELFunctionDeclaration] = [
             .method(name, [.timestamp], .int), .method(name, [.timestamp, .string], .int),
@@ -32,7 +34,7 @@ extension CELStandardFunction {
             overloads.append(.method(name, [.duration], .int))
         }
         let atOffset: @Sendable (CELTimestamp, Int64) -> CELValue = { moment, offset in
-            let date = CELCalendarDate(secondsSinceEpoch: moment.seconds + offset)
+            let date = CivilDateTime(seconds: moment.seconds + offset)
             return .int(timestamp(date, Int64(moment.nanoseconds)))
         }
         return CELStandardFunction(overloads, atOffset: atOffset) { arguments, _ throws(CELEvaluationError) in

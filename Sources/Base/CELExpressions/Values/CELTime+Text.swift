@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunVocabulary
+
 extension CELDuration {
     /// Reads `1h30m`, `-1.5s`, `20ms`, `1d`: decimal numbers with a unit, biggest first or not.
     ///
@@ -106,7 +108,7 @@ extension CELTimestamp {
             let hour = scanner.number(digits: 2), scanner.skip(UInt8(ascii: ":")),
             let minute = scanner.number(digits: 2), scanner.skip(UInt8(ascii: ":")),
             let second = scanner.number(digits: 2),
-            (1...12).contains(month), day >= 1, day <= CELCalendarDate.daysInMonth(month, of: year),
+            (1...12).contains(month), day >= 1, day <= CivilTime.days(inMonth: Int(month), of: year),
             hour < 24, minute < 60, second < 60
         else {
             return nil
@@ -129,22 +131,18 @@ extension CELTimestamp {
         else {
             return nil
         }
-        let days = CELCalendarDate.daysSinceEpoch(year: year, month: month, day: day)
+        let days = CivilTime.day(CivilTime.Date(year: year, month: Int(month), day: Int(day)))
         let seconds = days * 86_400 + hour * 3_600 + minute * 60 + second - offset
         self.init(seconds: seconds, nanoseconds: nanoseconds)
     }
 
     /// RFC 3339 in UTC, with as many digits of the second as are needed.
     package var text: String {
-        let date = CELCalendarDate(secondsSinceEpoch: self.seconds)
+        let date = CivilDateTime(seconds: self.seconds)
         let fraction =
             self.nanoseconds == 0
             ? "" : "." + Decimal.text(UInt64(self.nanoseconds), digits: 9).dropFirst(2)
-        let day = "\(Decimal.padded(date.year, 4))-\(Decimal.padded(date.month, 2))-\(Decimal.padded(date.day, 2))"
-        let hour = Decimal.padded(date.secondOfDay / 3_600, 2)
-        let minute = Decimal.padded(date.secondOfDay / 60 % 60, 2)
-        let second = Decimal.padded(date.secondOfDay % 60, 2)
-        return "\(day)T\(hour):\(minute):\(second)\(fraction)Z"
+        return "\(date.dateText)T\(date.timeText)\(fraction)Z"
     }
 }
 

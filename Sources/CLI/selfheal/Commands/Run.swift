@@ -107,15 +107,9 @@ enum RunNaming {
 
     /// `20261121-034210-x7k2`: sorts by time, is easy to read aloud, and differs from every other.
     static func fresh() -> RunID {
-        var now = time(nil)
-        var parts = tm()
-        gmtime_r(&now, &parts)
-        func padded(_ number: Int32, _ width: Int) -> String {
-            let text = String(number)
-            return String(repeating: "0", count: max(0, width - text.count)) + text
-        }
-        let day = padded(parts.tm_year + 1_900, 4) + padded(parts.tm_mon + 1, 2) + padded(parts.tm_mday, 2)
-        let clock = padded(parts.tm_hour, 2) + padded(parts.tm_min, 2) + padded(parts.tm_sec, 2)
+        let now = CivilDateTime(seconds: Int64(time(nil)))
+        let day = now.dateText.filter(\.isNumber)
+        let clock = now.timeText.filter(\.isNumber)
         let tail = String((0..<4).map { _ in self.letters.randomElement() ?? "x" })
         return RunID("\(day)-\(clock)-\(tail)")
     }

@@ -301,12 +301,8 @@ extension RunSummary {
 enum CalendarText {
     /// `2026-11-21 03:42:10 UTC`.
     static func utc(_ moment: Instant) -> String {
-        var seconds = time_t(moment.milliseconds / 1_000)
-        var parts = tm()
-        gmtime_r(&seconds, &parts)
-        var buffer = [CChar](repeating: 0, count: 64)
-        let count = strftime(&buffer, buffer.count, "%Y-%m-%d %H:%M:%S UTC", &parts)
-        return String(decoding: buffer.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let time = CivilDateTime(unixMilliseconds: moment.milliseconds)
+        return "\(time.dateText) \(time.timeText) UTC"
     }
 }
 

@@ -17,7 +17,7 @@ package enum CivilTime {
         }
     }
 
-    static let secondsPerDay = Int64(86_400)
+    package static let secondsPerDay = Int64(86_400)
     /// After so many years the calendar repeats, weekdays included.
     private static let daysPerEra = Int64(146_097)
     private static let yearsPerEra = Int64(400)
@@ -25,7 +25,7 @@ package enum CivilTime {
     private static let daysBefore1970 = Int64(719_468)
 
     /// Rounds towards the past.
-    static func floor(_ value: Int64, by divisor: Int64) -> Int64 {
+    package static func floor(_ value: Int64, by divisor: Int64) -> Int64 {
         let quotient = value / divisor
         return value % divisor < 0 ? quotient - 1 : quotient
     }
@@ -59,7 +59,7 @@ package enum CivilTime {
     }
 
     /// The most days that a month can have.
-    static func longest(month: Int) -> Int {
+    package static func longest(month: Int) -> Int {
         switch month {
         case 2: 29
         case 4, 6, 9, 11: 30
@@ -67,7 +67,11 @@ package enum CivilTime {
         }
     }
 
-    static func isLeap(_ year: Int64) -> Bool {
+    package static func days(inMonth month: Int, of year: Int64) -> Int {
+        month == 2 && !self.isLeap(year) ? 28 : self.longest(month: month)
+    }
+
+    package static func isLeap(_ year: Int64) -> Bool {
         year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
     }
 }
