@@ -120,7 +120,7 @@ let package = Package(
         module(
             "Language/SelfhealConfiguration",
             [
-                "CELExpressions", "ClusterWatch", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "CELExpressions", "Monitoring", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookCompiler",
                 "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
@@ -133,13 +133,13 @@ let package = Package(
         // Core: the plan and the state machines that make every decision. Pure.
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
-        module("Core/ClusterWatch", ["CELExpressions", "CronCalendar", "RunCore", "RunPlan", "RunVocabulary"]),
+        module("Core/Monitoring", ["CELExpressions", "CronCalendar", "RunCore", "RunPlan", "RunVocabulary"]),
 
         // Analysis: runs Core without hosts. Pure.
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "ClusterWatch", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "CELExpressions", "Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
                 "RunbookSource", "RunbookYAML",
             ]
         ),
@@ -157,7 +157,7 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "ClusterWatch", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
+                "Monitoring", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
                 "LiveProbes", "Notifications", "Probes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
                 "RunVocabulary", "RunbookSource", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
@@ -165,7 +165,7 @@ let package = Package(
         module(
             "Runtime/SelfhealDaemon",
             [
-                "ClusterWatch", "HTTPService", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "Monitoring", "HTTPService", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
                 "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
@@ -222,16 +222,16 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "CELExpressions", "CPages", "ClusterWatch", "CurlTransfer", "Doctor", "DoctorChecks",
-                "HostCommands", "LanguageServer", "LiveProbes", "Notifications", "PracticeBrokers", "PracticeCluster",
+                "ArgumentParser", "CELExpressions", "CPages", "Monitoring", "CurlTransfer", "Doctor", "DoctorChecks",
+                "HostCommands", "LanguageServer", "LiveProbes", "Notifications", "LabBrokers", "LabCluster",
                 "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator", "RunVerifier",
                 "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon",
                 "SelfhealEngine", "Subprocess", "SystemIO",
             ]
         ),
-        module("CLI/PracticeCluster", ["PracticeBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
-        module("CLI/PracticeBrokers"),
+        module("CLI/LabCluster", ["LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
+        module("CLI/LabBrokers"),
 
         // System: C code and system libraries.
         systemLibrary("CLibYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
@@ -266,7 +266,7 @@ let package = Package(
         executable(
             "Benchmarks/WatchBenchmark",
             [
-                "ClusterWatch", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
                 "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine",
             ]
         ),
@@ -282,7 +282,7 @@ let package = Package(
         executable("Fuzzing/RunbookFuzzer", ["HostileCorpus"]),
 
         // Tests. Those that depend on `selfheal` run the program.
-        module("Tests/Support/TestSupport", ["PracticeBrokers", "RunbookSource"]),
+        module("Tests/Support/TestSupport", ["LabBrokers", "RunbookSource"]),
         module(
             "Tests/Support/RunTestSupport",
             ["RunCore", "RunPlan", "RunPorts", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource"]
@@ -291,20 +291,20 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LiveProbes", "PracticeBrokers", "Probes", "RunCore", "RunJournal", "RunPlan",
+                "HostCommands", "LiveProbes", "LabBrokers", "Probes", "RunCore", "RunJournal", "RunPlan",
                 "RunPorts", "RunVocabulary", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),
         tests(
-            "ClusterWatchTests",
-            ["CELExpressions", "ClusterWatch", "CronCalendar", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+            "MonitoringTests",
+            ["CELExpressions", "Monitoring", "CronCalendar", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(
             "CompatibilityTests",
             [
-                "ClusterWatch", "RunCore", "RunJournal", "RunPlan", "RunTestSupport", "RunVocabulary", "SelfhealEngine",
+                "Monitoring", "RunCore", "RunJournal", "RunPlan", "RunTestSupport", "RunVocabulary", "SelfhealEngine",
                 "selfheal",
             ],
             exclude: ["Fixtures"]
@@ -327,9 +327,9 @@ let package = Package(
             ["LanguageServer", "RunVocabulary", "RunbookEditor", "RunbookSource", "RunbookYAML"]
         ),
         tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunVocabulary", "TestSupport"]),
-        tests("PracticeBrokersTests", ["PracticeBrokers", "ProbeKafka", "Probes", "TestSupport"]),
-        tests("PracticeClusterTests", ["PracticeCluster", "ProbeZooKeeper"]),
-        tests("ProbeKafkaTests", ["PracticeBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
+        tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
+        tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
+        tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
         tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "TestSupport"]),
         tests("ProbesTests", ["Probes", "RunVocabulary", "TestSupport"]),
         tests(
@@ -396,14 +396,14 @@ let package = Package(
         tests(
             "SelfhealConfigurationTests",
             [
-                "ClusterWatch", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "Monitoring", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SelfhealConfiguration", "TestSupport",
             ]
         ),
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "ClusterWatch", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "CELExpressions", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
                 "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration",
                 "SelfhealDaemon", "SelfhealEngine", "TestSupport",
             ]
@@ -411,7 +411,7 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ClusterWatch", "ControlSocket", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
+                "Monitoring", "ControlSocket", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
                 "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
                 "TestSupport",
             ]

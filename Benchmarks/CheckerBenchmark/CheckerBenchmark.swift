@@ -40,7 +40,7 @@ import Glibc
     }
 
     private static func drive(_ path: String, _ steps: Int) {
-        let driving = Driving(self.verification(path, [1, 0, 0, 100_000]))
+        let driving = MachineDriver(self.verification(path, [1, 0, 0, 100_000]))
         var driven = (steps: 0, runs: 0)
         let seconds = self.measure { driven = driving.drive(atLeast: steps) }
         print("{\"steps\": \(driven.steps), \"runs\": \(driven.runs), \"s\": \(seconds)}")
@@ -58,7 +58,7 @@ import Glibc
             parameters[parameter.name] = parameter.defaultValue ?? .string("zk1")
         }
         let counts = plan.assumptions?.nodes ?? [:]
-        let inventory = PretendInventory.make(for: plan, parameters: parameters, counts: counts)
+        let inventory = SyntheticInventory.make(for: plan, parameters: parameters, counts: counts)
         guard
             let verification = try? Verification(
                 plan,

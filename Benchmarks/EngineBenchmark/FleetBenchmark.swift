@@ -113,7 +113,7 @@ struct FleetBenchmark: Sendable {
             return
         }
         let effect = EffectID("fleet.\(getpid()).\(node.name.text).\(number + 1)")
-        let act = Act(
+        let act = Action(
             effect: effect,
             step: "step",
             target: node.name,
@@ -202,7 +202,7 @@ private final class PacedRunner: CommandRunner {
     var paces: [Double] { self.state.withLock { $0.paces } }
 
     func run(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -217,7 +217,7 @@ private final class PacedRunner: CommandRunner {
         return await self.runner.run(act, on: node, onOutput: onOutput)
     }
 
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         await self.runner.inquire(act, on: node)
     }
 

@@ -8,18 +8,22 @@ import RunPorts
 import RunVocabulary
 
 /// A world that does nothing and answers at once, so that only the engine is measured.
-struct IdleWorld: CommandRunner, ProbeRunner, Messenger, RunObserver {
-    func run(_ act: Act, on node: Node?, onOutput: @escaping @Sendable (CommandOutput) -> Void) async -> CommandReport {
+struct IdleWorld: CommandRunner, ProbeRunner, Notifier, RunObserver {
+    func run(
+        _ act: Action,
+        on node: Node?,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport {
         CommandReport(.exited(status: 0))
     }
 
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         CommandReport(.inDoubt(reason: "nothing is ever begun twice here"))
     }
 
     func stop(_ effect: EffectID) async {}
 
-    func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+    func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         order.targets.map { ProbeReport(target: $0, facts: [:]) }
     }
 

@@ -49,7 +49,7 @@ import Glibc
             """
         )
         let seconds = self.measure {
-            guard let result = Rehearsal.run(plan, in: scenario, seed: 1, skipsQuietTime: skipsQuietTime).result,
+            guard let result = Simulation.run(plan, in: scenario, seed: 1, skipsQuietTime: skipsQuietTime).result,
                 result.outcome == nil, result.endedAt.milliseconds == Int64(hours) * 3_600_000
             else {
                 self.leave("the runbook started although nothing happened, or these are too many hours")
@@ -62,7 +62,7 @@ import Glibc
         var well = 0
         let seconds = self.measure {
             for seed in 1...count {
-                well += Rehearsal.run(plan, in: scenario, seed: seed).result?.isWell == true ? 1 : 0
+                well += Simulation.run(plan, in: scenario, seed: seed).result?.isWell == true ? 1 : 0
             }
         }
         print("{\"runs\": \(count), \"well\": \(well), \"s\": \(seconds), \"runs_s\": \(Double(count) / seconds)}")
@@ -72,7 +72,7 @@ import Glibc
         var digests: Set<String> = []
         let seconds = self.measure {
             for _ in 1...count {
-                let text = Rehearsal.run(plan, in: scenario, seed: 1).result?.json.text ?? ""
+                let text = Simulation.run(plan, in: scenario, seed: 1).result?.json.text ?? ""
                 digests.insert(ContentDigest(of: Array(text.utf8)).description)
             }
         }

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import Glibc
+import Monitoring
 import ProbeZooKeeper
 import Probes
 import RunCore
@@ -51,10 +51,10 @@ enum WatchBenchmark {
         let folder = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
         let engine = try Engine.open(try self.configuration(folder, count: count, port: port, width: width))
         let looker = try Looker(width: width)
-        let daemon = WatchDaemon(
+        let daemon = Daemon(
             engine: engine,
             runbooks: [],
-            surroundings: WatchDaemon.Surroundings(
+            surroundings: Daemon.Dependencies(
                 log: { _ in },
                 observer: { _ in Nobody() },
                 nextRun: { "none" },
@@ -178,7 +178,7 @@ private final class Looker: ProbeRunner {
 
     var executor: (any TaskExecutor)? { self.prober.executor }
 
-    func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+    func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         []
     }
 

@@ -10,7 +10,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Names, asked of a real server and of servers that cannot tell.
 @Suite struct DNSProbeTests {
     private static func look(
@@ -20,7 +19,7 @@ import Testing
         resolverFile: String = "/dev/null",
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
-        let question = DNSQuestion(name: name, type: type, server: server)
+        let question = DNSProbeSpec(name: name, type: type, server: server)
         return try await ProbeBench.look(.dns(question), resolverFile: resolverFile, timeout: timeout)
     }
 

@@ -13,7 +13,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Looks over TLS, at a real server with a certificate of its own.
 @Suite struct HTTPSProbeTests {
     /// A server that answers every GET with 418 and a word, over TLS.
@@ -89,7 +88,7 @@ import Testing
             transfer: transfer,
             trustedAuthorities: authorities
         )
-        let order = ProbeOrder(question: .http(url: url, port: nil, path: "/"), targets: [], timeout: .seconds(60))
+        let order = ProbeRequest(question: .http(url: url, port: nil, path: "/"), targets: [], timeout: .seconds(60))
         let reports = await runner.probe(
             order,
             in: Inventory(clusterName: "practice", clusterID: "", nodes: [], services: [])

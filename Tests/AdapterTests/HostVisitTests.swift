@@ -33,7 +33,7 @@ import Testing
 
     private func visit(_ nodes: [Node], limit: Milliseconds = .seconds(30)) async throws -> [HostFinding] {
         let client = try SSHClient()
-        let facts = await HostVisits(client: client, limit: limit).visit(nodes, family: nil)
+        let facts = await HostInspector(client: client, limit: limit).visit(nodes, family: nil)
         await client.shutDown()
         return facts.map { HostFinding($0) }
     }

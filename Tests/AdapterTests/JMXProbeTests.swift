@@ -10,7 +10,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Attributes, read from a server that answers as Jolokia 1.7 does, and from one that does not.
 @Suite struct JMXProbeTests {
     /// Knows one object, and answers about it in Jolokia's form.
@@ -62,7 +61,7 @@ import Testing
     ) async throws -> [String: Fact] {
         var node = ProbeBench.node()
         node.ports["agent"] = Int(port)
-        let question = JMXQuestion(url: nil, port: "agent", mbean: mbean, attribute: attribute, path: path)
+        let question = JMXProbeSpec(url: nil, port: "agent", mbean: mbean, attribute: attribute, path: path)
         return try await ProbeBench.look(.jmx(question), at: node)
     }
 
@@ -82,7 +81,7 @@ import Testing
         }
         #expect(lost.isNaN)
 
-        let whole = JMXQuestion(
+        let whole = JMXProbeSpec(
             url: "http://127.0.0.1:\(agent.port)/jolokia",
             port: nil,
             mbean: #"kafka.server:name="a/b",type=X"#,
@@ -122,7 +121,7 @@ import Testing
             let facts = try await Self.look(port, "Load")
             #expect(facts["answered"] == .bool(false), "\(facts)")
         }
-        let question = JMXQuestion<String>(url: nil, port: "nowhere", mbean: "a:b=c", attribute: "d", path: nil)
+        let question = JMXProbeSpec<String>(url: nil, port: "nowhere", mbean: "a:b=c", attribute: "d", path: nil)
         let facts = try await ProbeBench.look(.jmx(question), at: ProbeBench.node())
         #expect(facts["answered"] == nil && facts.problemText.contains("'nowhere'"), "\(facts)")
     }

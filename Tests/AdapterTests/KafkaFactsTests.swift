@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import PracticeBrokers
+import LabBrokers
 import Probes
 import RunCore
 import RunPlan
@@ -14,11 +14,10 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// A runbook's `kafka` probe against brokers that answer by a script.
 @Suite(.timeLimit(.minutes(10))) struct KafkaFactsTests {
-    private static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2, 3], controller: 2)
+    private static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
         scene.topics["orders"] = [
             .init(leader: 1, replicas: [1, 2, 3]), .init(leader: 2, replicas: [2, 3, 1], inSync: [2, 3]),
         ]
@@ -26,7 +25,7 @@ import Testing
         return scene
     }
 
-    private static func inventory(_ stage: KafkaStage, clusterID: String = "c1") -> Inventory {
+    private static func inventory(_ stage: ScriptedBroker, clusterID: String = "c1") -> Inventory {
         let nodes = (1...3 as ClosedRange<Int32>).map { id in
             var node = Node(name: NodeName("kafka\(id)"), host: "127.0.0.1", roles: ["kafka_broker"])
             node.id = Int(id)
@@ -37,10 +36,10 @@ import Testing
         return Inventory(clusterName: "test", clusterID: clusterID, nodes: nodes, services: [])
     }
 
-    private func probe(_ inventory: Inventory, _ ask: [KafkaQuestion]) async throws -> [ProbeReport] {
+    private func probe(_ inventory: Inventory, _ ask: [KafkaProbeSpec]) async throws -> [ProbeReport] {
         let prober = try SocketProber()
         let client = try SSHClient()
-        let order = ProbeOrder(
+        let order = ProbeRequest(
             question: .kafka(ask),
             targets: inventory.nodes.map(\.name),
             timeout: .seconds(120)
@@ -52,7 +51,7 @@ import Testing
     }
 
     @Test func `every field of the language comes with its type`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let reports = try await self.probe(Self.inventory(stage), [.metadata, .replication, .lag])
         #expect(reports.map(\.target) == ["kafka1", "kafka2", "kafka3"])
@@ -75,8 +74,8 @@ import Testing
     }
 
     @Test func `other brokers are reached where the configuration says`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
-        let shadow = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
+        let shadow = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer {
             stage.stop()
             shadow.stop()
@@ -92,7 +91,7 @@ import Testing
     }
 
     @Test func `a broker of another cluster tells nothing that could be acted upon`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let reports = try await self.probe(Self.inventory(stage, clusterID: "c9"), [.metadata, .replication])
         for report in reports {
@@ -106,7 +105,7 @@ import Testing
     }
 
     @Test func `a monitor may be a broker's own word`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let inventory = Self.inventory(stage)
         let prober = try SocketProber()

@@ -14,10 +14,9 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Questions about pods, put to a server that answers as the API of Kubernetes does, and to others that do not.
 @Suite struct KubernetesProbeTests {
-    private typealias Question = KubernetesQuestion<String>
+    private typealias Question = KubernetesProbeSpec<String>
 
     private static func look(
         _ question: Question,
@@ -30,7 +29,7 @@ import Testing
         let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
         var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [], services: [])
         inventory.kubernetes = access
-        let order = ProbeOrder(question: .kubernetes(question), targets: [], timeout: timeout)
+        let order = ProbeRequest(question: .kubernetes(question), targets: [], timeout: timeout)
         let reports = await runner.probe(order, in: inventory)
         await transfer.shutdown()
         await client.shutDown()
@@ -263,7 +262,7 @@ import Testing
             #expect(facts["answered"] == .bool(false) && facts["ready"] == nil, "\(facts)")
             // Kubernetes that refuses is not a broker that does.
             let node = Node(name: "kafka-0", host: "127.0.0.1", roles: ["kafka_broker"])
-            let monitor = NodeMonitor(probe: .kubernetes(KubernetesQuestion(namespace: try Self.text("kafka"))))
+            let monitor = NodeMonitor(probe: .kubernetes(KubernetesProbeSpec(namespace: try Self.text("kafka"))))
             let judged = monitor.judged(facts, about: node, asking: .kubernetes(question))
             #expect(judged["serving"] == nil && judged["answered"] == nil, "\(judged)")
         }

@@ -14,7 +14,7 @@ import Testing
 @Suite struct LocalCommandTests {
     private final class Machine {
         let folder = "/tmp/selfheal-local-\(UUID().uuidString.prefix(8))"
-        let memory = PretendMemory()
+        let memory = FakeIncarnations()
 
         init() throws {
             try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
@@ -27,7 +27,7 @@ import Testing
         func engine(
             term: UInt64 = 1,
             supervisor: LocalSupervisor = LocalSupervisor(),
-            patience: ReceiptCommandRunner.Patience = ReceiptCommandRunner.Patience()
+            patience: ReceiptCommandRunner.RetrySettings = ReceiptCommandRunner.RetrySettings()
         ) throws -> ReceiptCommandRunner {
             ReceiptCommandRunner(
                 client: try SSHClient(),
@@ -40,8 +40,8 @@ import Testing
             )
         }
 
-        func act(_ words: [String], as effect: EffectID = "run.step.here.1.0", directory: String? = nil) -> Act {
-            var act = Act(
+        func act(_ words: [String], as effect: EffectID = "run.step.here.1.0", directory: String? = nil) -> Action {
+            var act = Action(
                 effect: effect,
                 step: "step",
                 target: nil,
@@ -57,19 +57,19 @@ import Testing
             return act
         }
 
-        func receipt(_ file: String, of act: Act) -> [Substring] {
+        func receipt(_ file: String, of act: Action) -> [Substring] {
             let text = try? String(contentsOfFile: "\(self.folder)/effects/\(act.effect)/\(file)", encoding: .utf8)
             return (text ?? "").split(whereSeparator: \.isWhitespace)
         }
 
         /// How much a file of the receipt holds.
-        func size(_ file: String, of act: Act) -> Int {
+        func size(_ file: String, of act: Action) -> Int {
             var status = stat()
             return stat("\(self.folder)/effects/\(act.effect)/\(file)", &status) == 0 ? Int(status.st_size) : 0
         }
 
         /// Waits until a file of the receipt is there, a minute at most.
-        func wait(for file: String, of act: Act) async throws {
+        func wait(for file: String, of act: Action) async throws {
             try await self.wait { !self.receipt(file, of: act).isEmpty }
         }
 
@@ -252,7 +252,7 @@ import Testing
     // Method: the supervisor is halted, as the kernel halts it while a command that it starts waits for such a mount.
     @Test func `a command that does not begin is given up, and the next one does`() async throws {
         let machine = try Machine()
-        var patience = ReceiptCommandRunner.Patience()
+        var patience = ReceiptCommandRunner.RetrySettings()
         patience.start = .milliseconds(300)
         let engine = try machine.engine(patience: patience)
         let first = machine.act(["sh", "-c", "echo $PPID"])

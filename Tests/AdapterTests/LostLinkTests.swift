@@ -33,7 +33,7 @@ import Testing
     }
 
     private func runner(stop: Duration = .seconds(60), slack: Duration = .seconds(60)) throws -> ReceiptCommandRunner {
-        var patience = ReceiptCommandRunner.Patience()
+        var patience = ReceiptCommandRunner.RetrySettings()
         patience.stop = stop
         patience.slack = slack
         return ReceiptCommandRunner(
@@ -41,13 +41,13 @@ import Testing
             term: Term(1),
             family: "link",
             localFolder: "\(self.folder)/local",
-            memory: PretendMemory(),
+            memory: FakeIncarnations(),
             patience: patience
         )
     }
 
-    private func act(timeout: Milliseconds) -> Act {
-        Act(
+    private func act(timeout: Milliseconds) -> Action {
+        Action(
             effect: "run.step.alpha.1.0",
             step: "step",
             target: "alpha",

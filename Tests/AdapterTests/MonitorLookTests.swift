@@ -14,7 +14,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Looks of monitors at real servers: what counts as healthy, and what is said when it does not.
 @Suite struct MonitorLookTests {
     private static func condition(_ text: String) throws -> RunPlan.Expression {
@@ -68,7 +67,7 @@ import Testing
     private static func page(_ path: String, name: String = "", healthy: String? = nil) throws -> NodeMonitor {
         NodeMonitor(
             name: name,
-            probe: .http(HTTPQuestion(url: nil, port: "http", path: try self.template(path))),
+            probe: .http(HTTPProbeSpec(url: nil, port: "http", path: try self.template(path))),
             healthy: try healthy.map(self.condition)
         )
     }
@@ -109,8 +108,8 @@ import Testing
             #expect(own["serving"] == .bool(false) && own["problem"] == .string("connection refused"))
             node.host = "127.0.0.2"
             let url = try Self.template("http://127.0.0.1:\(port)/")
-            let page = NodeMonitor(probe: .http(HTTPQuestion(url: url, port: nil, path: nil)))
-            let query = PrometheusQuestion(url: try Self.template("http://127.0.0.1:\(port)"), query: url)
+            let page = NodeMonitor(probe: .http(HTTPProbeSpec(url: url, port: nil, path: nil)))
+            let query = PrometheusProbeSpec(url: try Self.template("http://127.0.0.1:\(port)"), query: url)
             let metrics = NodeMonitor(probe: .prometheus(query), healthy: try Self.condition("result.value > 0.0"))
             for monitor in [page, metrics] {
                 let facts = try await Self.observe(node, by: [monitor])
@@ -124,7 +123,7 @@ import Testing
         try await TLSProbeTests.serving { port, certificate in
             var node = ProbeBench.node()
             node.ports["tls"] = Int(port)
-            let probe = ProbeSpecification.tls(TLSQuestion(address: nil, port: "tls", name: nil))
+            let probe = ProbeSpecification.tls(TLSProbeSpec(address: nil, port: "tls", name: nil))
             let stranger = try await Self.observe(node, by: [NodeMonitor(probe: probe)])
             #expect(stranger["serving"] == .bool(true), "\(stranger)")
             let rule = try Self.condition("result.trusted && result.days_left > 60")

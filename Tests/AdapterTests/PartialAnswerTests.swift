@@ -10,7 +10,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// A partial answer or a failure on the way must not become a fact about the target.
 @Suite struct PartialAnswerTests {
     private static func prometheus(_ extra: String) throws -> [String: Fact] {
@@ -36,7 +35,7 @@ import Testing
         arguments: [(401, nil), (403, nil), (426, nil), (404, "down"), (503, "down"), (204, "up")] as [(Int64, String?)]
     )
     func `a refusal of the probe itself is not a health state`(status: Int64, health: String?) {
-        let monitor = NodeMonitor(probe: .http(HTTPQuestion(url: nil, port: "80", path: nil)))
+        let monitor = NodeMonitor(probe: .http(HTTPProbeSpec(url: nil, port: "80", path: nil)))
         let facts = monitor.judged(
             ["answered": .bool(true), "status": .int(status)],
             about: ProbeBench.node(),

@@ -13,11 +13,10 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// One look of the real runner, and real servers for it to look at.
 enum ProbeBench {
     static func look(
-        _ question: ProbeOrder.Question,
+        _ question: ProbeRequest.Question,
         at node: Node? = nil,
         trusting authorities: String? = nil,
         endpoints: [HTTPEndpoint]? = nil,
@@ -34,7 +33,7 @@ enum ProbeBench {
             trustedAuthorities: authorities,
             resolverFile: resolverFile
         )
-        let order = ProbeOrder(question: question, targets: node.map { [$0.name] } ?? [], timeout: timeout)
+        let order = ProbeRequest(question: question, targets: node.map { [$0.name] } ?? [], timeout: timeout)
         var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: node.map { [$0] } ?? [], services: [])
         inventory.endpoints = endpoints
         let reports = await runner.probe(order, in: inventory)

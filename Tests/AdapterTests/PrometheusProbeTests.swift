@@ -10,7 +10,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Queries, put to a real Prometheus and to servers that say they are one.
 @Suite struct PrometheusProbeTests {
     private static func look(
@@ -18,7 +17,7 @@ import Testing
         at url: String,
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
-        try await ProbeBench.look(.prometheus(PrometheusQuestion(url: url, query: query)), timeout: timeout)
+        try await ProbeBench.look(.prometheus(PrometheusProbeSpec(url: url, query: query)), timeout: timeout)
     }
 
     @Test func `a real Prometheus answers`() async throws {

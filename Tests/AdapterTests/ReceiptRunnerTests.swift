@@ -23,7 +23,7 @@ import Testing
 
     private final class Place {
         let folder = "/tmp/selfheal-adapters-\(UUID().uuidString.prefix(8))"
-        let memory = PretendMemory()
+        let memory = FakeIncarnations()
 
         init() throws {
             try FileManager.default.createDirectory(atPath: self.folder, withIntermediateDirectories: true)
@@ -53,8 +53,8 @@ import Testing
             repeating: RepeatPolicy = .guarded,
             timeout: Milliseconds = .seconds(60),
             askedAt: Instant = SystemWallClock().now
-        ) -> Act {
-            Act(
+        ) -> Action {
+            Action(
                 effect: effect,
                 step: "step",
                 target: nil,
@@ -128,7 +128,7 @@ import Testing
             return
         }
         // Another engine, which knew nothing of the first store, makes a new one.
-        _ = try await place.engine(term: 2, memory: PretendMemory()).run(place.act("run.other.here.1.0"), on: nil) {
+        _ = try await place.engine(term: 2, memory: FakeIncarnations()).run(place.act("run.other.here.1.0"), on: nil) {
             _ in
         }
         guard case .inDoubt = try await place.engine(term: 3).inquire(place.act(), on: nil).ending else {
@@ -232,8 +232,8 @@ import Testing
     // Goal: a run that begins after the receipts were wiped must not make an earlier run take "no receipt" for "never ran".
     @Test func `what one run learns of a host's receipts changes nothing for another`() async throws {
         let place = try Place()
-        let first = PretendMemory()
-        let second = PretendMemory()
+        let first = FakeIncarnations()
+        let second = FakeIncarnations()
         _ = try await place.engine(memory: first).run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
         let other = try await place.engine(term: 2, memory: second).run(place.act("run2.step.here.1.0"), on: nil) { _ in
@@ -252,7 +252,7 @@ import Testing
         let place = try Place()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
-        _ = try await place.engine(term: 2, memory: PretendMemory()).run(place.act("run2.step.here.1.0"), on: nil) {
+        _ = try await place.engine(term: 2, memory: FakeIncarnations()).run(place.act("run2.step.here.1.0"), on: nil) {
             _ in
         }
         let next = try await place.engine(term: 3).run(place.act("run.step.here.2.0"), on: nil) { _ in }

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import PracticeBrokers
+import LabBrokers
 import RunPlan
 import RunVocabulary
 import Synchronization

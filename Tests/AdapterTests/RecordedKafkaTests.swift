@@ -13,7 +13,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// The facts of the `kafka` probe, compared with what was true of real Kafka when its responses were recorded.
 @Suite(.serialized, .timeLimit(.minutes(10))) struct RecordedKafkaTests {
     /// A state in which the brokers' metadata is up to date.
@@ -63,18 +62,18 @@ import Testing
 
     private func facts(
         _ ids: [Int],
-        _ ask: [KafkaQuestion] = [.metadata, .replication],
+        _ ask: [KafkaProbeSpec] = [.metadata, .replication],
         of inventory: Inventory,
         within timeout: Milliseconds = .seconds(120)
     ) async -> [[String: Fact]] {
-        let order = ProbeOrder(question: .kafka(ask), targets: ids.map { NodeName("n\($0)") }, timeout: timeout)
+        let order = ProbeRequest(question: .kafka(ask), targets: ids.map { NodeName("n\($0)") }, timeout: timeout)
         return await self.runner.probe(order, in: inventory).map(\.facts)
     }
 
     /// Probes node 1 with a short timeout until it holds a request and the facts are complete, which a busy machine may need several tries for.
     private func facts(
         of kafka: RecordedKafka,
-        asking ask: [KafkaQuestion],
+        asking ask: [KafkaProbeSpec],
         until isComplete: ([String: Fact]) -> Bool
     ) async -> [String: Fact] {
         var facts: [String: Fact] = [:]
@@ -199,7 +198,7 @@ import Testing
         #expect(facts.allSatisfy { $0["serving"] == .bool(true) && $0["quorum_leader"] == .int(2) })
         let broken = try RecordedKafka("combined-two-nodes-killed", down: [2, 3])
         defer { broken.stop() }
-        for ask in [[.quorum], [.replication]] as [[KafkaQuestion]] {
+        for ask in [[.quorum], [.replication]] as [[KafkaProbeSpec]] {
             let survivor = await self.facts(of: broken, asking: ask) { $0["answered"] != nil }
             #expect(survivor["answered"] == .bool(true) && survivor["serving"] == nil)
             #expect(survivor["under_replicated"] == nil)

@@ -18,18 +18,18 @@ import Testing
         effect: EffectClass = .changes,
         repeating: RepeatPolicy = .never,
         timeout: Milliseconds = .seconds(5)
-    ) -> Act {
-        Act(
+    ) -> Action {
+        Action(
             effect: "r1.ask.1",
             step: "ask",
             target: nil,
             attempt: 1,
             command: .request(
-                Act.Request(
+                Action.Request(
                     method: method,
                     url: "http://127.0.0.1:\(port)/x",
-                    headers: [Act.Variable(name: "X-Run", value: "r1")],
-                    body: method == "GET" ? nil : Act.Variable(name: "body", value: "a=1"),
+                    headers: [Action.Variable(name: "X-Run", value: "r1")],
+                    body: method == "GET" ? nil : Action.Variable(name: "body", value: "a=1"),
                     expected: [200...299]
                 )
             ),

@@ -18,7 +18,7 @@ import Testing
     private final class Host {
         let server: TestServer
         let home: URL
-        let memory = PretendMemory()
+        let memory = FakeIncarnations()
         var node = Node(name: "alpha", host: "127.0.0.1", roles: [])
 
         /// `login` is what the account runs; `run` in it stands for the command that was sent.
@@ -56,8 +56,8 @@ import Testing
             )
         }
 
-        func act(_ script: String, _ repeating: RepeatPolicy, timeout: Milliseconds = .seconds(60)) -> Act {
-            Act(
+        func act(_ script: String, _ repeating: RepeatPolicy, timeout: Milliseconds = .seconds(60)) -> Action {
+            Action(
                 effect: EffectID("run.\(repeating).alpha.1.0"),
                 step: "step",
                 target: "alpha",
@@ -71,7 +71,7 @@ import Testing
             )
         }
 
-        func run(_ act: Act) async throws -> CommandReport {
+        func run(_ act: Action) async throws -> CommandReport {
             try await self.engine().run(act, on: self.node) { _ in }
         }
 
@@ -80,7 +80,10 @@ import Testing
         }
 
         func doctor() async throws -> String {
-            let facts = try await HostVisits(client: SSHClient(), limit: .seconds(60)).visit([self.node], family: nil)
+            let facts = try await HostInspector(client: SSHClient(), limit: .seconds(60)).visit(
+                [self.node],
+                family: nil
+            )
             return "\(facts.flatMap { HostFinding($0).findings })"
         }
     }

@@ -3,7 +3,7 @@
 
 import CurlTransfer
 import Foundation
-import PracticeBrokers
+import LabBrokers
 import Probes
 import RunCore
 import RunPlan
@@ -13,7 +13,6 @@ import TestSupport
 import Testing
 
 @testable import LiveProbes
-
 
 /// Brokers behind a door that wants TLS, a password or both, as real listeners do.
 ///
@@ -124,13 +123,13 @@ import Testing
         _ access: RunPlan.KafkaAccess,
         sasl: ClosedRange<Int16> = 0...2
     ) async throws -> [[String: Fact]] {
-        var scene = KafkaScene(alive: [1, 2], controller: 1)
+        var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = [.init(leader: 1, replicas: [1, 2], inSync: [1])]
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         var wish = wish
         for id in [1, 2] as [Int32] {
-            stage.offer(id, KafkaAnswers.offered.merging([17: 0...1, 36: sasl]) { $1 })
+            stage.offer(id, KafkaResponses.offered.merging([17: 0...1, 36: sasl]) { $1 })
             wish.places.append([try TestServer.freePort(), stage.port(id)])
         }
         var inventory = Inventory(clusterName: "test", clusterID: "c1", nodes: [], services: [])
@@ -146,7 +145,7 @@ import Testing
         try await ProbeBench.serving(wish.places[1][0], "/usr/bin/python3", words) {
             let (prober, client, transfer) = (try SocketProber(), try SSHClient(), CurlTransfer())
             let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
-            let order = ProbeOrder(
+            let order = ProbeRequest(
                 question: .kafka([.metadata, .replication]),
                 targets: ["kafka1", "kafka2"],
                 timeout: .seconds(120)

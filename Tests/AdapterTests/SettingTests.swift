@@ -16,7 +16,7 @@ import Testing
 @Suite(.enabled(if: SudoHost.isPossible, "needs root, to make users, and sudo"))
 struct SettingTests {
     private let host: SudoHost
-    private let memory = PretendMemory()
+    private let memory = FakeIncarnations()
 
     init() async throws {
         self.host = try await SudoHost()
@@ -46,12 +46,12 @@ struct SettingTests {
 
     private func act(
         _ script: String,
-        _ setting: Act.Setting,
+        _ setting: Action.Setting,
         repeating: RepeatPolicy = .guarded,
         timeout: Milliseconds = .seconds(60),
         number: Int = 1
-    ) -> Act {
-        Act(
+    ) -> Action {
+        Action(
             effect: EffectID("run.step.alpha.\(number).0"),
             step: "step",
             target: "alpha",
@@ -66,7 +66,7 @@ struct SettingTests {
         )
     }
 
-    private func run(_ act: Act, term: UInt64 = 1) async throws -> CommandReport {
+    private func run(_ act: Action, term: UInt64 = 1) async throws -> CommandReport {
         try await self.engine(term: term).run(act, on: act.node(in: self.inventory())) { _ in }
     }
 
@@ -74,11 +74,11 @@ struct SettingTests {
     func `a command is run as another user, with its environment, directory and input`(
         repeating: RepeatPolicy
     ) async throws {
-        let setting = Act.Setting(
+        let setting = Action.Setting(
             become: Become(user: self.host.service),
-            environment: [Act.Variable(name: "WORD", value: "it's $HOME; -n\n`id`")],
+            environment: [Action.Variable(name: "WORD", value: "it's $HOME; -n\n`id`")],
             directory: "/usr/share",
-            input: Act.Variable(name: "stdin", value: "a line\nand more")
+            input: Action.Variable(name: "stdin", value: "a line\nand more")
         )
         let report = try await self.run(
             self.act("id -un; pwd; printf '%s|' \"$WORD\"; cat", setting, repeating: repeating)
@@ -90,13 +90,13 @@ struct SettingTests {
     }
 
     @Test func `without become it is whoever logs in, and reads nothing`() async throws {
-        let report = try await self.run(self.act("id -un; cat", Act.Setting()))
+        let report = try await self.run(self.act("id -un; cat", Action.Setting()))
         #expect(report.standardOutput == "\(self.host.login)\n")
     }
 
     @Test func `what sudo refuses was not sent, and sudo's words say why`() async throws {
         let touched = self.host.file("touched")
-        let setting = Act.Setting(become: Become(user: self.host.forbidden))
+        let setting = Action.Setting(become: Become(user: self.host.forbidden))
         for repeating in [RepeatPolicy.guarded, .never] {
             let report = try await self.run(self.act("touch \(touched)", setting, repeating: repeating))
             guard case .notSent(let reason) = report.ending else {
@@ -110,7 +110,7 @@ struct SettingTests {
     }
 
     @Test func `a stop ends everything that the other user runs, and confirms it`() async throws {
-        let act = self.act("sleep 4321 & sleep 4321", Act.Setting(become: Become(user: self.host.service)))
+        let act = self.act("sleep 4321 & sleep 4321", Action.Setting(become: Become(user: self.host.service)))
         let engine = try self.engine()
         let inventory = try self.inventory()
         async let running = engine.run(act, on: act.node(in: inventory)) { _ in }
@@ -121,7 +121,7 @@ struct SettingTests {
     }
 
     @Test func `a command that itself ends with a sudo's status is not taken for one that sudo refused`() async throws {
-        let setting = Act.Setting(become: Become(user: self.host.service))
+        let setting = Action.Setting(become: Become(user: self.host.service))
         let act = self.act("echo 'sudo: a password is required' >&2; exit 1", setting, repeating: .never)
         let report = try await self.run(act)
         #expect(report.ending == .exited(status: 1))
@@ -138,7 +138,7 @@ struct SettingTests {
             let stay = number % 2 == 0 ? "sleep 4322 & sleep 4322" : "trap '' TERM; while :; do sleep 0.4322; done"
             let act = self.act(
                 "touch \(begun); \(stay)",
-                Act.Setting(become: Become(user: self.host.service)),
+                Action.Setting(become: Become(user: self.host.service)),
                 number: number + 1
             )
             async let running = engine.run(act, on: act.node(in: inventory)) { _ in }
@@ -160,7 +160,7 @@ struct SettingTests {
 
     @Test func `the next engine asks as the same user, and nothing is done twice`() async throws {
         let ledger = self.host.file("\(self.host.service)/ledger")
-        let act = self.act("echo done >>\(ledger); exit 7", Act.Setting(become: Become(user: self.host.service)))
+        let act = self.act("echo done >>\(ledger); exit 7", Action.Setting(become: Become(user: self.host.service)))
         #expect(try await self.run(act).ending == .exited(status: 7))
         let asked = try await self.engine(term: 2).inquire(act, on: act.node(in: self.inventory()))
         #expect(asked.ending == .exited(status: 7))
@@ -173,14 +173,14 @@ struct SettingTests {
         chown(home, 0, 0)
         let folder = self.host.file("receipts")
         let place = Become(user: self.host.service, receipts: folder)
-        let refused = try await self.run(self.act("true", Act.Setting(become: Become(user: self.host.service))))
+        let refused = try await self.run(self.act("true", Action.Setting(become: Become(user: self.host.service))))
         guard case .notSent = refused.ending else {
             Issue.record("\(refused.ending)")
             return
         }
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         chmod(folder, 0o777)
-        let report = try await self.run(self.act("true", Act.Setting(become: place)), term: 2)
+        let report = try await self.run(self.act("true", Action.Setting(become: place)), term: 2)
         #expect(report.ending == .exited(status: 0))
     }
 
@@ -191,10 +191,10 @@ struct SettingTests {
         let go = self.host.file("\(self.host.service)/go")
         let act = self.act(
             "touch \(started); until [ -e \(go) ]; do sleep 0.05; done; [ \"$TOKEN\" ]",
-            Act.Setting(
+            Action.Setting(
                 become: Become(user: self.host.service),
-                environment: [Act.Variable(name: "TOKEN", value: secret)],
-                input: Act.Variable(name: "stdin", value: secret)
+                environment: [Action.Variable(name: "TOKEN", value: secret)],
+                input: Action.Variable(name: "stdin", value: secret)
             ),
             repeating: repeating
         )

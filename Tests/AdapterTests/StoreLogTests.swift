@@ -89,7 +89,7 @@ import Testing
             let run: RunID = "20261121-034211-test"
             var row = try await store.run(Self.run.text)
             row.summary.id = run.text
-            let founding = StoreLog.Founding(
+            let founding = StoreLog.NewRun(
                 row: row,
                 alert: nil,
                 settings: [StoreSetting(key: "\(RunStore.settingsPrefix(of: run.text))here", value: "known")],

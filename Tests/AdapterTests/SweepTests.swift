@@ -81,8 +81,8 @@ import Testing
             )
         }
 
-        func act(_ run: RunID) -> Act {
-            Act(
+        func act(_ run: RunID) -> Action {
+            Action(
                 effect: EffectID("\(run).step.x.1.0"),
                 step: "step",
                 target: self.node?.name,
@@ -97,7 +97,7 @@ import Testing
         }
 
         /// A run of one command, which has ended unless it says otherwise.
-        func run(_ run: RunID, ends: Bool = true) async throws -> (act: Act, runner: ReceiptCommandRunner) {
+        func run(_ run: RunID, ends: Bool = true) async throws -> (act: Action, runner: ReceiptCommandRunner) {
             let runner = try self.engine(run)
             let act = self.act(run)
             try #require(await runner.run(act, on: self.node) { _ in }.ending == .exited(status: 0))
@@ -132,7 +132,7 @@ import Testing
         }
 
         /// Makes a receipt as old as the calendar says that it is.
-        func age(_ act: Act, days: Int) throws {
+        func age(_ act: Action, days: Int) throws {
             let path = "\(self.receipts)/\(act.effect.text)/claim"
             var words = try String(contentsOfFile: path, encoding: .utf8).split(separator: " ").map(String.init)
             words[4] = String(try #require(Int64(words[4])) - Int64(days) * 8_640_000)

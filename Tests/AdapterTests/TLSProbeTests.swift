@@ -11,11 +11,10 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Handshakes with OpenSSL's own server, and with what only says that it is one.
 @Suite struct TLSProbeTests {
-    private static func question(_ port: UInt16, name: String? = nil) -> ProbeOrder.Question {
-        .tls(TLSQuestion(address: "127.0.0.1:\(port)", port: nil, name: name))
+    private static func question(_ port: UInt16, name: String? = nil) -> ProbeRequest.Question {
+        .tls(TLSProbeSpec(address: "127.0.0.1:\(port)", port: nil, name: name))
     }
 
     /// A server of OpenSSL's with a certificate that vouches for itself.
@@ -88,7 +87,7 @@ import Testing
         try await Self.serving(["-tls1_2"]) { port, certificate in
             var node = ProbeBench.node()
             node.ports["secure"] = Int(port)
-            let question = ProbeOrder.Question.tls(TLSQuestion(address: nil, port: "secure", name: nil))
+            let question = ProbeRequest.Question.tls(TLSProbeSpec(address: nil, port: "secure", name: nil))
             let facts = try await ProbeBench.look(question, at: node, trusting: certificate)
             #expect(facts["trusted"] == .bool(true) && facts["protocol"] == .string("TLSv1.2"), "\(facts)")
         }
@@ -136,7 +135,7 @@ import Testing
 
     @Test(arguments: ["", "127.0.0.1", "127.0.0.1:0", "a b:1", "a/b:1", "2001:db8::1:443", "a:+1", "user@a:1"])
     func `an address that is none is not asked`(address: String) async throws {
-        let facts = try await ProbeBench.look(.tls(TLSQuestion(address: address, port: nil, name: nil)))
+        let facts = try await ProbeBench.look(.tls(TLSProbeSpec(address: address, port: nil, name: nil)))
         #expect(facts["answered"] == nil && facts.problemText.contains("no host with a port"), "\(facts)")
     }
 

@@ -13,7 +13,6 @@ import Testing
 
 @testable import LiveProbes
 
-
 /// Nodes that are silent for us, and what another one says of them that a real sshd leads to.
 @Suite struct VantageTests {
     @Test func `who takes connections and does not answer stays unknown, and nobody else is asked`() async throws {
@@ -21,7 +20,7 @@ import Testing
         defer { silent.stop() }
         var node = ProbeBench.node()
         node.ports["http"] = Int(silent.port)
-        let question = HTTPQuestion(url: nil, port: "http", path: nil)
+        let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
         node.monitors = [NodeMonitor(probe: .http(question), timeout: Milliseconds(300))]
         var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [node], services: [])
         inventory.vantage = ["nobody"]

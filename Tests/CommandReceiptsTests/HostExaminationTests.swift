@@ -8,8 +8,8 @@ import Testing
 @Suite struct HostExaminationTests {
     private static let nonce = "0123456789abcdef"
 
-    private func portrait(_ lines: String...) throws -> HostSelfPortrait? {
-        let examination = HostExamination(store: try ReceiptStore(), nonce: Self.nonce)
+    private func portrait(_ lines: String...) throws -> HostReport? {
+        let examination = HostInspection(store: try ReceiptStore(), nonce: Self.nonce)
         return examination.answer(Array(lines.joined(separator: "\n").utf8))
     }
 
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test func `the program writes nothing but its answer`() throws {
-        let script = HostExamination(store: try ReceiptStore(), nonce: Self.nonce).script
+        let script = HostInspection(store: try ReceiptStore(), nonce: Self.nonce).script
         let text = String(decoding: script.standardInput, as: UTF8.self)
         for word in ["mkdir", "rm ", "ln ", "sync", "touch", "chmod"] {
             #expect(!text.contains("h_examine() {\n\(word)") && !Self.body(of: "h_examine", in: text).contains(word))

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunJournal
 import RunPlan
@@ -71,7 +71,7 @@ import Testing
             #expect(try JSONEncoding.encode(value).canonicalBytes == stored.canonicalBytes)
         }
         try await check(Freeze.self, "freeze", in: "frozen")
-        try await check([String: ConditionMemory].self, "conditions", in: "alerts_and_locks")
+        try await check([String: ConditionSnapshot].self, "conditions", in: "alerts_and_locks")
         try await check([Decision].self, "decisions/alerted", in: "alerts_and_locks")
     }
 

@@ -26,7 +26,7 @@ import Testing
         ("0 003 * * *", 2..<5, "no hour"), ("１ 3 * * *", 0..<3, "no minute"),
     ])
     func `a mistake is named at its place`(text: String, place: Range<Int>, words: String) {
-        do throws(CronSchedule.Mistake) {
+        do throws(CronSchedule.ParseError) {
             let schedule = try CronSchedule(text)
             Issue.record("'\(schedule.text)' was read")
         } catch {
@@ -90,7 +90,7 @@ import Testing
         let schedule = try CronSchedule("CRON_TZ=Europe/Berlin 0 3 * * *")
         #expect(schedule.text == "0 3 * * *")
         #expect(try schedule.timezone(beside: nil) == "Europe/Berlin")
-        #expect(throws: CronSchedule.Mistake.self) { try schedule.timezone(beside: "Asia/Tokyo") }
+        #expect(throws: CronSchedule.ParseError.self) { try schedule.timezone(beside: "Asia/Tokyo") }
     }
 
     // MARK: When clocks are set

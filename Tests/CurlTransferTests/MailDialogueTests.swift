@@ -6,8 +6,8 @@ import Testing
 @testable import CurlTransfer
 
 @Suite struct MailDialogueTests {
-    static func dialogue(_ lines: [String]) -> MailDialogue {
-        var dialogue = MailDialogue()
+    static func dialogue(_ lines: [String]) -> SMTPTranscript {
+        var dialogue = SMTPTranscript()
         for line in lines { _ = dialogue.take("\(line)\r\n") }
         return dialogue
     }
@@ -41,8 +41,8 @@ import Testing
     @Test func `a bare code and endless chatter are both kept in bounds`() {
         #expect(Self.dialogue(["250"]).replies == [MailReceipt.Reply(code: 250, text: "")])
         let long = Self.dialogue(Array(repeating: "250-\(String(repeating: "x", count: 500))", count: 9) + ["250 end"])
-        #expect(long.replies.first?.text.count == MailDialogue.textLimit)
-        #expect(Self.dialogue(Array(repeating: "250 ok", count: 1000)).replies.count == MailDialogue.replyLimit)
+        #expect(long.replies.first?.text.count == SMTPTranscript.textLimit)
+        #expect(Self.dialogue(Array(repeating: "250 ok", count: 1000)).replies.count == SMTPTranscript.replyLimit)
     }
 }
 

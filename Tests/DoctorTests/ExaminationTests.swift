@@ -53,14 +53,14 @@ import Testing
         #expect(ChannelFacts(name: "pager", kind: "webhook").finding.grade == .unknown)
         let refused = Finding("pager", .wrong, "refused the connection")
         #expect(
-            Examination(libraries: [], channels: [.init(name: "pager", kind: "slack", check: refused)]).problems == [
+            DoctorReport(libraries: [], channels: [.init(name: "pager", kind: "slack", check: refused)]).problems == [
                 refused
             ]
         )
     }
 
     @Test func `only what is wrong counts as a problem`() {
-        let examination = Examination(
+        let examination = DoctorReport(
             libraries: [],
             hosts: [HostFinding(HostFacts(node: "zk1", visit: .noAccess))],
             store: self.store(.missing(nearest: "/var/lib", isWritable: true)),

@@ -10,13 +10,13 @@ import Synchronization
 @testable import RunSimulator
 
 /// The world as one life of the engine reaches it.
-struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger, RunObserver, WallClock {
+struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, RunObserver, WallClock {
     struct Ended: Error {}
 
     let world: EngineWorld
     let life: Int
 
-    private static let short = VaryingLength(Milliseconds(1)...Milliseconds(20))
+    private static let short = DurationDistribution(Milliseconds(1)...Milliseconds(20))
 
     // MARK: The disk
 
@@ -56,7 +56,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
     // MARK: Commands
 
     func run(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -78,7 +78,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
         }
     }
 
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         let broke = CommandReport(.inDoubt(reason: "the engine ended"))
         guard await self.world.hop(self.life, after: self.world.draw(Self.short)) else {
             return broke
@@ -101,7 +101,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
         return self.told(await self.awaitEnd(of: act) ?? broke)
     }
 
-    private func awaitEnd(of act: Act) async -> CommandReport? {
+    private func awaitEnd(of act: Action) async -> CommandReport? {
         let isRunning = self.world.state.withLock { $0.receipts[act.effect] == .running }
         if isRunning {
             guard await self.world.waitForEnd(of: act.effect, self.life) else {
@@ -121,11 +121,11 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
         self.world.stop(effect)
     }
 
-    func send(_ act: Act) async -> CommandReport {
+    func send(_ act: Action) async -> CommandReport {
         await self.run(act, on: nil) { _ in }
     }
 
-    func inquire(_ act: Act) async -> CommandReport {
+    func inquire(_ act: Action) async -> CommandReport {
         // There is no receipt to ask for, so what may not be repeated is in doubt.
         await self.inquire(act, on: nil)
     }
@@ -136,7 +136,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
 
     // MARK: Looking and telling
 
-    func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+    func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         guard !order.targets.isEmpty else {
             guard await self.world.hop(self.life, after: self.world.draw(self.world.scenario.durations.probe)) else {
                 return []
@@ -155,9 +155,9 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
     private func look(
         _ targets: [NodeName],
         timeout: Milliseconds,
-        _ question: ProbeOrder.Question?
+        _ question: ProbeRequest.Question?
     ) async -> [ProbeReport] {
-        func staysSilent(_ node: NodeName, in cluster: SimulatedWorld) -> Bool {
+        func staysSilent(_ node: NodeName, in cluster: SimulatedCluster) -> Bool {
             question.map { cluster.isSilent(node, to: $0) } ?? cluster.areMonitorsSilent(of: node)
         }
         let isSilent = self.world.state.withLock { state in targets.contains { staysSilent($0, in: state.cluster) } }
@@ -167,7 +167,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Messenger,
         }
         return self.world.state.withLock { state in
             targets.map { target in
-                var facts = PretendProcess.silence
+                var facts = SimulatedProcess.silence
                 if !staysSilent(target, in: state.cluster) {
                     facts =
                         question.map { state.cluster.facts(of: target, asking: $0) }

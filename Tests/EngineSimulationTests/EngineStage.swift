@@ -124,7 +124,7 @@ private final class Life: Sendable {
     private let world: EngineWorld
     private let driver: RunDriver
     private let history: [RunEvent]
-    private let loom: Loom
+    private let loom: DeterministicExecutor
     /// Where every place is noted at which an end would make a difference.
     private let view: PlanRelevance?
     private let state = Mutex(State())
@@ -132,7 +132,7 @@ private final class Life: Sendable {
     init(_ world: EngineWorld, _ binding: RunBinding, number: Int, history: [RunEvent]) {
         self.world = world
         self.history = history
-        self.loom = Loom(seed: world.trial.seed &+ UInt64(number))
+        self.loom = DeterministicExecutor(seed: world.trial.seed &+ UInt64(number))
         self.view = world.trial.crashes.isEmpty ? PlanRelevance(of: binding.plan) : nil
         let ports = EngineLife(world: world, life: number)
         self.driver = RunDriver(

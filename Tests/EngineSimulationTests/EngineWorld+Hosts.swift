@@ -13,7 +13,7 @@ extension EngineWorld {
     // MARK: Hosts
 
     /// The command begins on its host, if it is the first time that the host hears of it.
-    func claim(_ act: Act, by life: Int) {
+    func claim(_ act: Action, by life: Int) {
         self.state.withLock { state in
             if !Self.hasBegun(act.effect, state) {
                 Self.complain("'\(act.effect)' was sent before its beginning was on the disk", &state)
@@ -54,7 +54,7 @@ extension EngineWorld {
     }
 
     /// Nothing is sent to a target at a step while it is unknown what became of the same before.
-    private func expectNoOpenTwin(of act: Act, _ state: inout State) {
+    private func expectNoOpenTwin(of act: Action, _ state: inout State) {
         let twins = state.ledger.filter { $0.act.step == act.step && $0.act.target == act.target }
         guard !twins.isEmpty else {
             return

@@ -32,12 +32,12 @@ final class EngineWorld: Sendable {
     }
 
     struct Entry {
-        let act: Act
+        let act: Action
         let life: Int
     }
 
     struct State {
-        var cluster: SimulatedWorld
+        var cluster: SimulatedCluster
         var generator: SplitMix64
         var queue = EventQueue<Happening>()
         var now: Instant
@@ -79,7 +79,7 @@ final class EngineWorld: Sendable {
         self.scenario = scenario
         self.trial = trial
         self.planted = planted
-        var cluster = SimulatedWorld(scenario, seed: trial.seed)
+        var cluster = SimulatedCluster(scenario, seed: trial.seed)
         var queue = EventQueue<Happening>()
         for fault in scenario.faults {
             let moment = Instant(milliseconds: fault.at.count)
@@ -213,7 +213,7 @@ final class EngineWorld: Sendable {
     }
 
     /// How long something takes; now and then much longer, when answers may overtake one another.
-    func draw(_ varying: VaryingLength) -> Milliseconds {
+    func draw(_ varying: DurationDistribution) -> Milliseconds {
         self.state.withLock { state in
             let length = state.generator.length(in: varying)
             guard self.trial.reorders, state.generator.number(below: 8) == 0 else {

@@ -43,8 +43,8 @@ enum Shipped {
         let document = YAMLDocument.parse(SourceFile(path: "scenario.yaml", text: scenarioText))
         let root = try #require(document.root)
         let scenario = try #require(ScenarioReader.read(root).scenario)
-        let parameters = try #require(RehearsalParameters.resolve(plan, scenario, given: [:]).parameters)
-        let rehearsed = try #require(Rehearsal.run(plan, in: scenario, seed: 1).result)
+        let parameters = try #require(SimulationParameters.resolve(plan, scenario, given: [:]).parameters)
+        let rehearsed = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         return EngineStage(
             plan: plan,
             scenario: scenario,

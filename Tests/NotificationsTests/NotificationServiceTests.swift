@@ -146,9 +146,9 @@ import Testing
     }
 
     @Test func `places are handed on in order`() async {
-        let places = DeliveryPlaces()
+        let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryPlaces.limit {
+        for _ in 0..<DeliveryLimiter.limit {
             #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
         }
         async let next = places.enter(patience: .seconds(50), clock: clock)
@@ -157,9 +157,9 @@ import Testing
     }
 
     @Test func `patience ends, and a place that is free later serves somebody else`() async {
-        let places = DeliveryPlaces()
+        let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryPlaces.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
         #expect(await places.enter(patience: .milliseconds(10), clock: clock) == .timedOut)
         places.leave()
         #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
@@ -167,9 +167,9 @@ import Testing
     }
 
     @Test func `a cancelled task leaves the line`() async {
-        let places = DeliveryPlaces()
+        let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryPlaces.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
         let task = Task { await places.enter(patience: .seconds(50), clock: clock) }
         task.cancel()
         #expect(await task.value == .cancelled)
@@ -180,7 +180,7 @@ import Testing
     // Goal: no place is ever lost or given twice, whoever gives up when.
     // Method: many tasks with little patience, some cancelled; afterwards exactly the limit is free.
     @Test func `places survive a crowd`() async {
-        let places = DeliveryPlaces()
+        let places = DeliveryLimiter()
         let inside = Attendance()
         await withTaskGroup(of: Void.self) { group in
             for number in 0..<400 {
@@ -200,19 +200,19 @@ import Testing
                 }
             }
         }
-        #expect(inside.most <= DeliveryPlaces.limit)
-        for _ in 0..<DeliveryPlaces.limit {
+        #expect(inside.most <= DeliveryLimiter.limit)
+        for _ in 0..<DeliveryLimiter.limit {
             #expect(await places.enter(patience: .milliseconds(1), clock: ContinuousClock()) == .entered)
         }
         #expect(await places.enter(patience: .milliseconds(1), clock: ContinuousClock()) == .timedOut)
     }
 
     @Test func `a line that is full turns away`() async {
-        let places = DeliveryPlaces()
+        let places = DeliveryLimiter()
         let clock = ContinuousClock()
-        for _ in 0..<DeliveryPlaces.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
-        let outcomes = await withTaskGroup(of: DeliveryPlaces.Entrance.self) { group in
-            for _ in 0..<DeliveryPlaces.waitingLimit + 20 {
+        for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
+        let outcomes = await withTaskGroup(of: DeliveryLimiter.Entrance.self) { group in
+            for _ in 0..<DeliveryLimiter.waitingLimit + 20 {
                 group.addTask { await places.enter(patience: .seconds(1), clock: clock) }
             }
             return await group.reduce(into: []) { $0.append($1) }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PracticeBrokers
+import LabBrokers
 import TestSupport
 import Testing
 
@@ -9,8 +9,8 @@ import Testing
 
 /// Bytes from the network never trap and never take more memory than they are worth, whatever they are.
 @Suite struct KafkaHostileBytesTests {
-    static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2, 3], controller: 1)
+    static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 1)
         scene.voters = [(1, 0), (2, 10), (3, 900)]
         scene.topics["orders"] = [
             .init(leader: 1, replicas: [1, 2, 3]), .init(leader: 2, replicas: [2, 3, 1], inSync: [2]),
@@ -31,7 +31,7 @@ import Testing
             request.write(to: &body, version: version)
             // The client's name is passed over already, the tags of the header are not.
             let sent = (isFlexible ? [0] : []) + body.bytes
-            let answer = KafkaStage.answer(
+            let answer = ScriptedBroker.answer(
                 KafkaHostileBytesTests.scene,
                 as: 1,
                 Request.api.rawValue,

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 import Testing
@@ -19,10 +19,10 @@ import Testing
     }
 
     /// Two partitions on two leaders with a record every ten seconds, the youngest written just now.
-    private static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2], controller: 1)
+    private static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = (0..<2).map { index in
-            var partition = KafkaScene.Partition(leader: Int32(index) + 1, replicas: [1, 2])
+            var partition = ScriptedCluster.Partition(leader: Int32(index) + 1, replicas: [1, 2])
             partition.end = 1_000
             partition.records = (0..<1_000).map { ($0, self.now - (999 - $0) * 10_000) }
             return partition
@@ -32,7 +32,7 @@ import Testing
         return scene
     }
 
-    private func ask(_ stage: KafkaStage, _ id: Int32, timeout: Duration = .seconds(120)) async -> KafkaReport {
+    private func ask(_ stage: ScriptedBroker, _ id: Int32, timeout: Duration = .seconds(120)) async -> KafkaReport {
         let probe = KafkaProbe(
             endpoint: KafkaEndpoint(address: "127.0.0.1", port: stage.port(id)),
             brokerID: id,
@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test func `each broker tells of the groups it coordinates`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         let first = await self.ask(stage, 1)
         #expect(first.problems.isEmpty && first.lagMessages == 60 && first.lagSeconds == 590)
@@ -55,7 +55,7 @@ import Testing
     @Test(arguments: KafkaAPI.listOffsets.versions) func `every version of the offsets shows the same`(
         version: Int16
     ) async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         for id in [1, 2] as [Int32] {
             stage.offer(
@@ -68,7 +68,7 @@ import Testing
     }
 
     @Test func `a leader that cannot be asked leaves the lag unknown`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(2, 2, .hangUp)
         let report = await self.ask(stage, 1)
@@ -77,7 +77,7 @@ import Testing
     }
 
     @Test func `a leader that moved on leaves the lag unknown`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         // Broker 2 knows already that it leads no more, and broker 1 does not.
         stage.cutOff(1)
@@ -90,7 +90,7 @@ import Testing
         var scene = Self.scene
         scene.topics["orders"]?[1].start = 995
         scene.groups["billing"] = (1, ["orders": [1: 3], "gone": [0: 7]])
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage, 1)
         #expect(report.problems.isEmpty && report.lagMessages == 5 && report.lagSeconds == 40)
@@ -99,7 +99,7 @@ import Testing
     @Test func `a group ahead of the log's end is none behind it`() async throws {
         var scene = Self.scene
         scene.groups["billing"] = (1, ["orders": [0: 2_000]])
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage, 1)
         #expect(report.problems.isEmpty && report.lagMessages == 0 && report.lagSeconds == 0)
@@ -108,7 +108,7 @@ import Testing
     @Test func `offsets without a record behind them have a number and no age`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[1].records = []
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage, 1)
         #expect(report.problems.isEmpty && report.lagMessages == 60 && report.lagSeconds == 0)
@@ -117,7 +117,7 @@ import Testing
     @Test func `records without a time leave the age unknown and the number known`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[1].hidesTimes = true
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage, 1)
         #expect(report.lagMessages == 60 && report.lagSeconds == nil)
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test func `silence while looking for times ends with the time allowed`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, 9, .silence)
         let report = await self.ask(stage, 1, timeout: .seconds(2))

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 import Testing
@@ -10,8 +10,8 @@ import Testing
 
 /// What a broker's going would cost.
 @Suite(.timeLimit(.minutes(10))) struct KafkaMarginTests {
-    private static func scene(inSync: [Int32]) -> KafkaScene {
-        var scene = KafkaScene(alive: [1, 2, 3], controller: 2)
+    private static func scene(inSync: [Int32]) -> ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
         scene.topics["orders"] = [
             .init(leader: 1, replicas: [1, 2, 3], inSync: inSync), .init(leader: 1, replicas: [1, 2, 3]),
         ]
@@ -22,7 +22,7 @@ import Testing
     }
 
     private func kept(by id: Int32, inSync: [Int32]) async throws -> Int? {
-        let stage = try KafkaStage(Self.scene(inSync: inSync), brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene(inSync: inSync), brokers: [1, 2, 3])
         defer { stage.stop() }
         let probe = KafkaProbe(
             endpoint: KafkaEndpoint(address: "127.0.0.1", port: stage.port(id)),

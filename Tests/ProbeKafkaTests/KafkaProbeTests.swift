@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 import Testing
@@ -18,8 +18,8 @@ import Testing
         self.prober = try SocketProber()
     }
 
-    private static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2, 3], controller: 2)
+    private static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
         scene.topics["orders"] = (0..<6).map { index in
             let first = Int32(index % 3)
             let replicas = [first + 1, (first + 1) % 3 + 1, (first + 2) % 3 + 1]
@@ -30,9 +30,9 @@ import Testing
     }
 
     private func ask(
-        _ stage: KafkaStage,
+        _ stage: ScriptedBroker,
         _ id: Int32 = 1,
-        _ questions: Set<KafkaQuestion> = [.metadata, .replication],
+        _ questions: Set<KafkaProbeSpec> = [.metadata, .replication],
         knowsID: Bool = true,
         clusterID: String? = nil,
         timeout: Duration = .seconds(120)
@@ -50,7 +50,7 @@ import Testing
     // MARK: Well-behaved brokers
 
     @Test func `a whole cluster is seen whole from each broker`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         for id in 1...3 as ClosedRange<Int32> {
             let report = await self.ask(stage, id)
@@ -74,7 +74,7 @@ import Testing
         // Kafka lowers the minimum to the number of replicas, so this topic takes writes.
         scene.topics["alone"] = [.init(leader: 1, replicas: [1])]
         scene.leastInSync["alone"] = 2
-        let stage = try KafkaStage(scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2])
         defer { stage.stop() }
         let report = await self.ask(stage)
         #expect(report.problems.isEmpty)
@@ -87,7 +87,7 @@ import Testing
         scene.topics["orders"]?[0].replicas = [1, 2, 3, 4]
         scene.topics["orders"]?[0].adding = [4]
         scene.topics["orders"]?[1].inSync = [2]
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         // Only the controller, which is 2, knows of moves.
         for id in [1, 2] as [Int32] {
@@ -101,7 +101,7 @@ import Testing
         var scene = Self.scene
         scene.leastInSync["orders"] = minimum
         scene.topics["alone"] = [.init(leader: 1, replicas: [1])]
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         #expect(await self.ask(stage).needAllReplicas == nil && !stage.asked(of: 1).contains("32v4"))
         let report = await self.ask(stage, 1, [.minISR])
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test func `metadata alone asks for no partition`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage, 1, [.metadata])
         #expect(report.serving == true && report.offline == nil && report.underReplicated == nil)
@@ -121,7 +121,7 @@ import Testing
     ) async throws {
         var scene = Self.scene
         scene.topics["orders"]?[3].inSync = [1, 3]
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         for id in [1, 2, 3] as [Int32] {
             stage.offer(id, [3: version...version, 18: 0...4, 32: 1...Int16(1 + version % 4)])
@@ -139,7 +139,7 @@ import Testing
             }
             scene.leastInSync["topic-\(number)"] = 2
         }
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage)
         #expect(report.underReplicated == 350 && report.underMinISR == 350 && report.atMinISR == 0)
@@ -148,7 +148,7 @@ import Testing
     // MARK: Views that cannot be believed
 
     @Test func `a broker cut off from its controller is not believed`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(1)
         stage.change { scene in
@@ -162,7 +162,7 @@ import Testing
     }
 
     @Test func `partitions on which two brokers disagree are unknown, and the rest is known`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(1)
         stage.change { $0.topics["orders"]?[0].inSync = [2, 3] }
@@ -173,7 +173,7 @@ import Testing
     }
 
     @Test func `a controller that others have replaced is not believed`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(2)
         stage.change { $0.controller = 3 }
@@ -183,7 +183,7 @@ import Testing
     }
 
     @Test func `what a dead controller would have to confirm is unknown`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.kill(2)
         let report = await self.ask(stage)
@@ -194,7 +194,7 @@ import Testing
     @Test func `a broker that the others do not count is not serving`() async throws {
         var scene = Self.scene
         scene.alive = [2, 3]
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage)
         #expect(report.answered == true && report.serving == false && report.controller == false)
@@ -208,7 +208,7 @@ import Testing
             scene.topics["orders"]?[index].leader = 1
             scene.topics["orders"]?[index].inSync = [1]
         }
-        let stage = try KafkaStage(scene, brokers: [1])
+        let stage = try ScriptedBroker(scene, brokers: [1])
         defer { stage.stop() }
         let report = await self.ask(stage)
         #expect(report.serving == true && report.controller == true)
@@ -218,7 +218,7 @@ import Testing
     @Test func `without a controller nothing is said of the cluster`() async throws {
         var scene = Self.scene
         scene.controller = -1
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage)
         #expect(report.answered == true && report.serving == nil && report.controller == nil && report.offline == nil)
@@ -226,7 +226,7 @@ import Testing
     }
 
     @Test func `another broker behind the address, or another cluster, is noticed`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         var probe = KafkaProbe(
             endpoint: KafkaEndpoint(address: "127.0.0.1", port: stage.port(1)),
@@ -252,7 +252,7 @@ import Testing
     }
 
     @Test func `without an id in the configuration the advertised address tells which broker it is`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let told = await self.ask(stage, 2, knowsID: false)
         #expect(told.id == 2 && told.controller == true)
@@ -272,7 +272,7 @@ import Testing
         var scene = Self.scene
         scene.voters = [(1, 0), (2, 100), (3, 60_000)]
         scene.controller = 1
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         for id in [1, 2] as [Int32] {
             let report = await self.ask(stage, id, [.metadata, .replication, .quorum])
@@ -286,7 +286,7 @@ import Testing
         var scene = Self.scene
         scene.voters = [(1, 0), (2, 100), (3, 60_000)]
         scene.controller = -1
-        let stage = try KafkaStage(scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage, 1, [.metadata, .replication, .quorum])
         #expect(report.answered == true && report.serving == true && report.controller == nil)
@@ -298,7 +298,7 @@ import Testing
         var scene = Self.scene
         scene.voters = [(1, 0), (2, 100), (3, 200)]
         scene.controller = 3
-        let stage = try KafkaStage(scene, brokers: [1])
+        let stage = try ScriptedBroker(scene, brokers: [1])
         defer { stage.stop() }
         stage.offer(1, [18: 0...4, 55: 0...2, 60: 0...1])
         let report = await self.ask(stage, 1, [.quorum], clusterID: "c1")
@@ -307,7 +307,7 @@ import Testing
     }
 
     @Test func `where ZooKeeper elects the controller there is no quorum to ask`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2, 3])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage, 1, [.quorum])
         #expect(report.serving == true && report.quorumSize == nil)

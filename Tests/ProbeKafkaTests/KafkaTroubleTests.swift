@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 import Testing
@@ -16,8 +16,8 @@ import Testing
         self.prober = try SocketProber()
     }
 
-    private static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2], controller: 1)
+    private static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = [.init(leader: 1, replicas: [1, 2])]
         return scene
     }
@@ -33,20 +33,20 @@ import Testing
     }
 
     private func ask(
-        with trouble: KafkaStage.Trouble,
+        with trouble: ScriptedBroker.Trouble,
         at api: Int16,
         timeout: Duration = .seconds(60)
     ) async throws
         -> KafkaReport
     {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, api, trouble)
         return await self.ask(stage.port(1), timeout: timeout)
     }
 
     @Test func `a refused connection is a definite answer`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1])
         let port = stage.port(1)
         stage.stop()
         // The listener closes on a thread of its own.
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test func `an old broker that refuses the version is asked in the oldest`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.offer(1, [3: 0...7, 18: 0...2, 32: 0...2])
         let report = await self.ask(stage.port(1))
@@ -111,7 +111,7 @@ import Testing
     }
 
     @Test func `a broker that hangs up on the version is asked in the oldest, once more`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, 18, .hangUp)
         let report = await self.ask(stage.port(1))
@@ -120,7 +120,7 @@ import Testing
     }
 
     @Test func `a broker without a version in common is unknown`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.offer(1, [3: 13...15, 18: 0...4])
         let report = await self.ask(stage.port(1))
@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test func `another broker that is silent leaves the counts unknown and time for the answer`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(2, 3, .silence)
         let report = await self.ask(stage.port(1), timeout: .seconds(20))
@@ -139,7 +139,7 @@ import Testing
 
     @Test func `a list of brokers that lead nowhere is no way to make us go there`() async throws {
         // Broker 2 advertises port 9, on which nothing listens, and has no say.
-        let stage = try KafkaStage(Self.scene, brokers: [1])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1])
         defer { stage.stop() }
         let report = await self.ask(stage.port(1))
         #expect(report.answered == true && report.serving == nil && report.problem?.contains("refused") == true)

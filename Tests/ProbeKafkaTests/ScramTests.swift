@@ -12,8 +12,8 @@ import Testing
         _ kind: DigestKind = .sha256,
         user: String = "user",
         password: String = "pencil"
-    ) -> ScramDialogue {
-        ScramDialogue(
+    ) -> ScramExchange {
+        ScramExchange(
             kind,
             user: user,
             password: Secret(password),
@@ -34,8 +34,8 @@ import Testing
                 == "c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ="
         )
         try dialogue.check(Array("v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=".utf8))
-        #expect(throws: ScramDialogue.Mistake.self) { try dialogue.check(Array("v=6rriTRBi".utf8)) }
-        #expect(throws: ScramDialogue.Mistake.self) { try dialogue.check([]) }
+        #expect(throws: ScramExchange.ParseError.self) { try dialogue.check(Array("v=6rriTRBi".utf8)) }
+        #expect(throws: ScramExchange.ParseError.self) { try dialogue.check([]) }
     }
 
     @Test func `the digest of 512 bits is the published one, at every length of its last block`() {
@@ -75,7 +75,7 @@ import Testing
     ])
     func `a question that would give the password away is not answered`(challenge: String) {
         var dialogue = Self.dialogue()
-        #expect(throws: ScramDialogue.Mistake.self) { try dialogue.proof(for: Array(challenge.utf8)) }
+        #expect(throws: ScramExchange.ParseError.self) { try dialogue.proof(for: Array(challenge.utf8)) }
     }
 
     @Test func `signs that mean something are written otherwise in names`() {

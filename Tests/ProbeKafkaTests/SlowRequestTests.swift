@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 import Testing
@@ -13,14 +13,14 @@ import Testing
 @Suite(.timeLimit(.minutes(10))) struct SlowRequestTests {
     private static let now: Int64 = 1_790_000_000_000
 
-    private static var scene: KafkaScene {
-        var scene = KafkaScene(alive: [1, 2], controller: 1)
+    private static var scene: ScriptedCluster {
+        var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = [.init(leader: 1, replicas: [1, 2, 3], inSync: [1, 2])]
         scene.leastInSync["orders"] = 2
         return scene
     }
 
-    private func probe(_ stage: KafkaStage, _ ledger: RequestLedger, after seconds: Int64 = 0) -> KafkaProbe {
+    private func probe(_ stage: ScriptedBroker, _ ledger: RequestLedger, after seconds: Int64 = 0) -> KafkaProbe {
         let endpoint = KafkaEndpoint(address: "127.0.0.1", port: stage.port(1))
         var probe = KafkaProbe(endpoint: endpoint, brokerID: 1, timeout: .seconds(4), now: Self.now + seconds * 1_000)
         probe.ledger = ledger
@@ -33,7 +33,7 @@ import Testing
 
     @Test(arguments: [32, 46] as [Int16])
     func `concurrent and repeated probes leave one request with the broker`(api: Int16) async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, api, .silence)
         let (prober, ledger) = (try SocketProber(), RequestLedger())
@@ -52,7 +52,7 @@ import Testing
 
     // Each round has a ledger and sockets of its own, as a new process has.
     @Test func `an unanswered request is remembered after its sender has exited`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         let directory = self.directory()
         defer {
             stage.stop()
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test func `concurrent probes of a healthy broker all get their facts`() async throws {
-        let stage = try KafkaStage(Self.scene, brokers: [1, 2])
+        let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         var probe = self.probe(stage, RequestLedger())
         probe.timeout = .seconds(120)

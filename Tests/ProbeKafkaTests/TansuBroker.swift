@@ -3,7 +3,7 @@
 
 import Foundation
 import Glibc
-import PracticeBrokers
+import LabBrokers
 import Probes
 import TestSupport
 

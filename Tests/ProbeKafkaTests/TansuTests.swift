@@ -24,7 +24,7 @@ struct TansuTests {
 
     private func ask(
         _ broker: TansuBroker,
-        _ questions: Set<KafkaQuestion>,
+        _ questions: Set<KafkaProbeSpec>,
         timeout: Duration = .seconds(120)
     ) async -> KafkaReport {
         let probe = KafkaProbe(

@@ -8,8 +8,8 @@ import Testing
 @testable import Probes
 
 @Suite struct NameQuestionTests {
-    private static func question() throws -> NameQuestion {
-        try NameQuestion(name: "ab.c", type: .four, id: 0x1234)
+    private static func question() throws -> DNSQuery {
+        try DNSQuery(name: "ab.c", type: .four, id: 0x1234)
     }
 
     private static let name: [UInt8] = [2, 0x61, 0x62, 1, 0x63, 0]
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `a referral and an unresolved CNAME are not an empty answer`() throws {
-        func gap(_ flags: UInt16, answers: [UInt8] = [], authorities: [UInt8] = []) throws -> NameQuestion.Answer.Gap? {
+        func gap(_ flags: UInt16, answers: [UInt8] = [], authorities: [UInt8] = []) throws -> DNSQuery.Answer.Gap? {
             var bytes = Self.answer((answers + authorities).map { Self.record(Self.name, type: $0, [0]) }, flags: flags)
             (bytes[7], bytes[9]) = (UInt8(answers.count), UInt8(authorities.count))
             return try Self.question().answer(in: bytes).gap
@@ -82,7 +82,7 @@ import Testing
         ] as [[UInt8]]
     )
     func `what is no answer is refused`(bytes: [UInt8]) {
-        #expect(throws: NameQuestion.Malformed.self) { try Self.question().answer(in: bytes) }
+        #expect(throws: DNSQuery.Malformed.self) { try Self.question().answer(in: bytes) }
     }
 
     // Goal: no bytes make the reader fail or run on.

@@ -34,7 +34,7 @@ import Testing
             Issue.record("no request is sent")
             return
         }
-        #expect(request.headers == [Act.Variable(name: "X-Run", value: "r1")])
+        #expect(request.headers == [Action.Variable(name: "X-Run", value: "r1")])
         #expect(request.body?.value == "a=2")
         let lines = try run.carryOut(.exited(status: 201), output: "{\"tasks\": [{\"id\": 7}]}")
         #expect(lines == ["tell oncall: 201 7 {\"tasks\": [{\"id\": 7}]}"])

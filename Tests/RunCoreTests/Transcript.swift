@@ -17,7 +17,7 @@ struct Transcript {
     /// What was asked for and not answered yet, in the order it was asked.
     private(set) var open: [RunEffect] = []
     private(set) var notes: [RunNote] = []
-    private(set) var acts: [Act] = []
+    private(set) var acts: [Action] = []
     private(set) var began: [EffectID] = []
     private(set) var finish: (outcome: RunOutcome, reason: String)?
     var now = Instant(milliseconds: 1_000_000)
@@ -151,7 +151,7 @@ struct Transcript {
         return try self.send(.observed(request, reports: reports, at: self.now))
     }
 
-    private mutating func takeAct(on target: NodeName?, at location: Testing.SourceLocation) throws -> Act {
+    private mutating func takeAct(on target: NodeName?, at location: Testing.SourceLocation) throws -> Action {
         let index = try #require(
             self.open.firstIndex {
                 if case .act(let act) = $0 { target == nil || act.target == target } else { false }
@@ -170,7 +170,7 @@ struct Transcript {
     mutating func begin(
         on target: NodeName? = nil,
         at location: Testing.SourceLocation = #_sourceLocation
-    ) throws -> Act {
+    ) throws -> Action {
         let act = try self.takeAct(on: target, at: location)
         self.open.removeAll { $0 == .act(act) }
         self.began.append(act.effect)
@@ -191,7 +191,7 @@ struct Transcript {
     }
 
     @discardableResult
-    mutating func ended(_ act: Act, _ ending: CommandReport.Ending, output: String = "") throws -> [String] {
+    mutating func ended(_ act: Action, _ ending: CommandReport.Ending, output: String = "") throws -> [String] {
         self.open.removeAll { $0 == .inquire(act) || $0 == .stop(act.effect) || $0 == .act(act) }
         return try self.send(.ended(act.effect, CommandReport(ending, standardOutput: output), at: self.now))
     }
@@ -299,7 +299,7 @@ extension RunEffect {
     }
 }
 
-extension ProbeOrder {
+extension ProbeRequest {
     var line: String {
         let question =
             switch self.question {
@@ -319,7 +319,7 @@ extension ProbeOrder {
     }
 }
 
-extension Act {
+extension Action {
     var line: String {
         let attempt = self.attempt == 1 ? "" : " #\(self.attempt)"
         return "\(self.summary)\(self.target.map { " on \($0)" } ?? "")\(attempt)"

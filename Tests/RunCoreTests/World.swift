@@ -16,7 +16,7 @@ protocol Picker {
 struct World {
     var run: Transcript
     /// Commands that were sent and whose end has not been told.
-    private(set) var running: [Act] = []
+    private(set) var running: [Action] = []
     private var crashesLeft: Int
     private var cancelsLeft: Int
     /// Whether answers come in any order, or the oldest question is answered first.
@@ -81,7 +81,7 @@ struct World {
         return moves
     }
 
-    private func isAskedAbout(_ act: Act) -> Bool {
+    private func isAskedAbout(_ act: Action) -> Bool {
         self.run.open.contains { $0 == .inquire(act) || $0 == .stop(act.effect) }
     }
 
@@ -159,7 +159,7 @@ struct World {
         }
     }
 
-    private mutating func end(_ act: Act, _ picker: inout some Picker) throws {
+    private mutating func end(_ act: Action, _ picker: inout some Picker) throws {
         let endings: [CommandReport.Ending] = [
             .exited(status: 0), .exited(status: 1), .inDoubt(reason: "the link broke"), .timedOut,
         ]

@@ -28,12 +28,12 @@ import Testing
     }
 
     /// What happened on the hosts, without the names of the sendings: a sending that a crash prevented has another name the second time.
-    private func deeds(_ hosts: PretendHosts) -> [String] {
+    private func deeds(_ hosts: FakeHosts) -> [String] {
         hosts.ledger.map(\.description).sorted()
     }
 
-    private func fresh() -> PretendHosts {
-        let hosts = PretendHosts()
+    private func fresh() -> FakeHosts {
+        let hosts = FakeHosts()
         hosts.end("change n2", with: [.exited(status: 1)])
         return hosts
     }
@@ -87,7 +87,7 @@ import Testing
     /// What the journal calls done is in the ledger, and the other way round.
     private func expectTruth(
         _ events: [RunEvent],
-        _ hosts: PretendHosts,
+        _ hosts: FakeHosts,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         var done: Set<EffectID> = []

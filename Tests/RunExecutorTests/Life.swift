@@ -11,17 +11,17 @@ import RunVocabulary
 /// One life of an engine over hosts that outlive it.
 struct Life {
     let journal: MemoryJournal
-    let hosts: PretendHosts
-    let messenger = PretendMessenger()
-    let witness = Witness()
+    let hosts: FakeHosts
+    let messenger = FakeNotifier()
+    let witness = RecordingObserver()
     let driver: RunDriver
     let history: [RunEvent]
 
     init(
         _ binding: RunBinding,
-        hosts: PretendHosts = PretendHosts(),
-        service: PretendService = PretendService(),
-        secrets: SecretBook = SecretBook(),
+        hosts: FakeHosts = FakeHosts(),
+        service: FakeService = FakeService(),
+        secrets: RunSecrets = RunSecrets(),
         clock: any WallClock = JumpingClock(),
         history: [RunEvent] = [],
         fault: MemoryJournal.Fault? = nil,

@@ -73,8 +73,8 @@ import Testing
 
             """
 
-    private func fresh() -> PretendHosts {
-        let hosts = PretendHosts()
+    private func fresh() -> FakeHosts {
+        let hosts = FakeHosts()
         hosts.end("fail", with: [.exited(status: 1)])
         return hosts
     }
@@ -85,7 +85,7 @@ import Testing
     func `every act happens once however the engine ends`(kind: CrashTests.Kind) async throws {
         var binding = try PlanFixture.binding(Self.silenced, calling: ["inner.yaml": Self.callee])
         binding.requesterMayApprove = true
-        let service = PretendService()
+        let service = FakeService()
         let whole = Life(binding, hosts: self.fresh(), service: service)
         let outcome = try await whole.run()
         let deeds = whole.hosts.ledger.map(\.description).sorted()
@@ -93,7 +93,7 @@ import Testing
         #expect(service.ledger == ["POST http://control/rebalance", "POST http://control/stop"])
         #expect(deeds.filter { $0.hasPrefix("undo/") }.count == 2, "\(deeds)")
         for record in 1...whole.journal.events.count {
-            let service = PretendService()
+            let service = FakeService()
             let first = Life(binding, hosts: self.fresh(), service: service, fault: kind.fault(record))
             await #expect(throws: MemoryJournal.Failure.self) {
                 try await first.run()
@@ -117,7 +117,7 @@ import Testing
 
                 """
         let binding = try PlanFixture.binding(text)
-        let service = PretendService()
+        let service = FakeService()
         let first = Life(binding, service: service, fault: .refuse(record: 3))
         _ = try? await first.run()
         #expect(service.ledger.count == 1)
@@ -155,9 +155,9 @@ import Testing
     @Test func `a secret is sent, and stands in no record, no effect and no binding`() async throws {
         let secret = "open-sesame-4711"
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
-        let service = PretendService()
+        let service = FakeService()
         service.end("POST http://control/login", with: [.inDoubt(reason: "it said \(secret)")])
-        let life = Life(binding, service: service, secrets: SecretBook(["token": Secret(secret)]))
+        let life = Life(binding, service: service, secrets: RunSecrets(["token": Secret(secret)]))
         let running = Task { try await life.run() }
         await life.witness.wait { if case .note(.inDoubt) = $0 { true } else { false } }
         let settlement = Settlement(target: nil, happened: true, by: "lin", because: "I looked")
@@ -176,7 +176,7 @@ import Testing
         let secret = "open-sesame-4711"
         let look = "  - id: look\n    probe: { targets: nodes, tcp: { port: app } }\n"
         let binding = try PlanFixture.binding(Self.withSecrets + look, secrets: ["token": .environment("TOKEN")])
-        let life = Life(binding, secrets: SecretBook(["token": Secret(secret)]))
+        let life = Life(binding, secrets: RunSecrets(["token": Secret(secret)]))
         life.hosts.complain("you sent \(secret)")
         #expect(try await life.run() == .succeeded)
         let records = life.journal.events.map { String(decoding: $0.record.body, as: UTF8.self) }
@@ -187,7 +187,7 @@ import Testing
 
     @Test func `an act whose secret is not known is not sent`() async throws {
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
-        let service = PretendService()
+        let service = FakeService()
         let life = Life(binding, service: service)
         #expect(try await life.run() == .failed)
         #expect(service.sendings.isEmpty)

@@ -58,7 +58,7 @@ import Testing
 
     @Test func `answers to probes are looked through whatever shape they have`() {
         let secret = Self.secret
-        let book = SecretBook(["token": Secret(secret)])
+        let book = RunSecrets(["token": Secret(secret)])
         let long = String(repeating: "x", count: 2_000)
         let reports = [
             ProbeReport(
@@ -78,12 +78,12 @@ import Testing
             "mode": .string(String(secret.prefix(5))),
         ]
         #expect(book.mask(reports) == [ProbeReport(target: "n1", facts: expected)])
-        #expect(SecretBook().mask(reports) == reports)
+        #expect(RunSecrets().mask(reports) == reports)
     }
 
     @Test(arguments: [#"open\"sés/ame"#, #"open\"s\u00e9s/ame"#, #"open\"s\u00e9s\/ame"#])
     func `a secret is known as JSON spells it`(body: String) {
-        let book = SecretBook(["token": Secret(#"open"sés/ame"#)])
+        let book = RunSecrets(["token": Secret(#"open"sés/ame"#)])
         let masked = book.mask([ProbeReport(target: nil, facts: ["body": .string(body)])])
         #expect(masked.first?.facts == ["body": .string("<secret>")])
     }
@@ -107,7 +107,7 @@ import Testing
     }
 
     @Test func `half a secret at the end of an answer that was cut is taken out`() {
-        let book = SecretBook(["token": Secret(Self.secret)])
+        let book = RunSecrets(["token": Secret(Self.secret)])
         let report = CommandReport(
             .exited(status: 200),
             standardOutput: "a \(Self.secret.prefix(9))",

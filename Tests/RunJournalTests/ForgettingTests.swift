@@ -39,7 +39,7 @@ private struct PowerFailure: Error {}
         return place
     }
 
-    private static func sweep(_ store: RunStore, _ rule: ForgettingRule) async throws -> [String] {
+    private static func sweep(_ store: RunStore, _ rule: RetentionPolicy) async throws -> [String] {
         var gone: [String] = []
         while true {
             let slice = try await store.forgetSomeRuns(rule)
@@ -51,15 +51,15 @@ private struct PowerFailure: Error {}
     }
 
     @Test(arguments: [
-        (ForgettingRule(endedBefore: 10_000, olderThan: 2_500), ["run-1", "run-2"]),
-        (ForgettingRule(endedBefore: 2_000, olderThan: 10_000), ["run-1"]),
-        (ForgettingRule(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
-        (ForgettingRule(endedBefore: 3_000, keeping: 0), ["run-1", "run-2"]),
-        (ForgettingRule(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
-        (ForgettingRule(endedBefore: 10_000), []), (ForgettingRule(endedBefore: 10_000, keeping: 9), []),
+        (RetentionPolicy(endedBefore: 10_000, olderThan: 2_500), ["run-1", "run-2"]),
+        (RetentionPolicy(endedBefore: 2_000, olderThan: 10_000), ["run-1"]),
+        (RetentionPolicy(endedBefore: 10_000, keeping: 2), ["run-1", "run-2", "run-3"]),
+        (RetentionPolicy(endedBefore: 3_000, keeping: 0), ["run-1", "run-2"]),
+        (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
+        (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
     ])
     func `what is old or one too many goes, and what has not ended stays`(
-        rule: ForgettingRule,
+        rule: RetentionPolicy,
         expected: [String]
     ) async throws {
         let place = try await Self.filled()
@@ -85,7 +85,7 @@ private struct PowerFailure: Error {}
     // Goal: wherever the engine ends, a run is either whole or not to be seen, and the next sweep goes on.
     // Method: fail the sweep's transactions one after the other, each in a store of its own, and open it again.
     @Test func `an engine that ends in between leaves nothing that anybody trips over`() async throws {
-        let rule = ForgettingRule(endedBefore: 10_000, olderThan: 2_500)
+        let rule = RetentionPolicy(endedBefore: 10_000, olderThan: 2_500)
         var cut = 0
         while true {
             let place = try await Self.filled()
@@ -133,7 +133,7 @@ private struct PowerFailure: Error {}
             #expect(try await store.run(run) == row)
         }
         for (kept, texts) in [(3, 2), (2, 2), (1, 1), (0, 0)] {
-            _ = try await Self.sweep(store, ForgettingRule(endedBefore: 10_000, keeping: kept))
+            _ = try await Self.sweep(store, RetentionPolicy(endedBefore: 10_000, keeping: kept))
             #expect(try await store.runs(.latest(9)).count == kept)
             try RawSQLite.execute(
                 """
@@ -149,9 +149,9 @@ private struct PowerFailure: Error {}
     @Test func `a tombstone goes when nobody can ask for it any more`() async throws {
         let place = try await Self.filled()
         let store = try place.open()
-        _ = try await Self.sweep(store, ForgettingRule(endedBefore: 10_000, olderThan: 2_500))
+        _ = try await Self.sweep(store, RetentionPolicy(endedBefore: 10_000, olderThan: 2_500))
         let year: Int64 = 400 * 86_400_000
-        _ = try await Self.sweep(store, ForgettingRule(endedBefore: year + 1_500, olderThan: 0))
+        _ = try await Self.sweep(store, RetentionPolicy(endedBefore: year + 1_500, olderThan: 0))
         #expect(try await store.endOfForgottenRun("run-1") == nil)
         #expect(try await store.endOfForgottenRun("run-2") == 2_000)
         try await store.setSetting("freeze", to: "on")

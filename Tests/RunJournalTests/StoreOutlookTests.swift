@@ -8,7 +8,7 @@ import Testing
 @Suite struct StoreOutlookTests {
     @Test func `where nothing is yet, the place is judged and nothing is made`() async {
         let store = TemporaryStore()
-        let outlook = await StoreOutlook.of(folder: "\(store.folder)/deep/er")
+        let outlook = await StoreStatus.of(folder: "\(store.folder)/deep/er")
         let nearest = URL(fileURLWithPath: store.folder).deletingLastPathComponent().path
         #expect(outlook.state == .missing(nearest: nearest, isWritable: true))
         #expect(outlook.engine == nil)
@@ -20,7 +20,7 @@ import Testing
         let file = NSTemporaryDirectory() + "selfheal-file-\(UUID().uuidString)"
         try Data().write(to: URL(fileURLWithPath: file))
         defer { try? FileManager.default.removeItem(atPath: file) }
-        #expect(await StoreOutlook.of(folder: "\(file)/store").state == .missing(nearest: file, isWritable: false))
+        #expect(await StoreStatus.of(folder: "\(file)/store").state == .missing(nearest: file, isWritable: false))
     }
 
     @Test func `the engine's process is seen without touching its lock`() async throws {
@@ -28,18 +28,18 @@ import Testing
         let store = try temporary.open()
         try await store.createRun(.sample("r1"))
         try await store.createRun(.sample("r2", state: "succeeded", outcome: "succeeded"))
-        let outlook = await StoreOutlook.of(folder: temporary.folder)
+        let outlook = await StoreStatus.of(folder: temporary.folder)
         #expect(outlook.engine == getpid())
         #expect(outlook.state == .there(schema: 3, runs: 2, unfinished: 1))
         await store.close()
-        #expect(await StoreOutlook.of(folder: temporary.folder).engine == nil)
+        #expect(await StoreStatus.of(folder: temporary.folder).engine == nil)
     }
 
     @Test func `a store that others may write in is refused with its reason`() async throws {
         let temporary = TemporaryStore()
         await (try temporary.open()).close()
         try FileManager.default.setAttributes([.posixPermissions: 0o777], ofItemAtPath: temporary.folder)
-        guard case .refused(let error) = await StoreOutlook.of(folder: temporary.folder).state else {
+        guard case .refused(let error) = await StoreStatus.of(folder: temporary.folder).state else {
             Issue.record("it is refused")
             return
         }

@@ -12,7 +12,7 @@ import Testing
 @Suite struct ChangedReplayTests {
     private func replay(
         _ text: String = Recorded.everything,
-        hosts: PretendHosts = PretendHosts(),
+        hosts: FakeHosts = FakeHosts(),
         exchanging old: String,
         for new: String
     ) async throws -> ChangedReplay {
@@ -101,7 +101,7 @@ import Testing
 
     // Goal: a command that ran out of its time says nothing about what it does in more time.
     @Test func `a time limit that was reached parts from one that is longer`() async throws {
-        let hosts = PretendHosts()
+        let hosts = FakeHosts()
         hosts.end("local act", with: [.timedOut])
         let steps = "run: { local: true, command: [local, act], effect: changes }\n    timeout: 1m"
         let replay = try await self.replay(

@@ -13,7 +13,7 @@ import Testing
 enum Recorded {
     static func run(
         _ text: String,
-        hosts: PretendHosts = PretendHosts(),
+        hosts: FakeHosts = FakeHosts(),
         nodes: Int = 3,
         crashAfter record: Int? = nil
     ) async throws -> Recording {
@@ -31,7 +31,7 @@ enum Recorded {
 
     private static func drive(
         _ binding: RunBinding,
-        _ hosts: PretendHosts,
+        _ hosts: FakeHosts,
         _ journal: MemoryJournal,
         _ history: [RunEvent]
     ) async throws -> RunOutcome {
@@ -40,8 +40,8 @@ enum Recorded {
             log: journal,
             commands: hosts,
             probes: hosts,
-            messenger: PretendMessenger(),
-            observer: Witness(),
+            messenger: FakeNotifier(),
+            observer: RecordingObserver(),
             clock: JumpingClock()
         )
         return try await RunDriver(binding: binding, world: world).run(history: history)

@@ -13,7 +13,7 @@ import Testing
         service: String = "kafka",
         head: String = "",
         _ scenario: String
-    ) throws -> RehearsalResult {
+    ) throws -> SimulationResult {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: act
@@ -31,7 +31,7 @@ import Testing
         )
         let start = head.contains("triggers") ? "" : "start: { at: 1m }\n"
         let world = try Rehearsing.scenario(text: "scenario: guarded\n\(start)\(scenario)")
-        return try #require(Rehearsal.run(plan, in: world, seed: 1).result)
+        return try #require(Simulation.run(plan, in: world, seed: 1).result)
     }
 
     @Test func `the second of three ZooKeepers is not stopped`() throws {

@@ -8,9 +8,9 @@ import Testing
 
 // Goal: a run is judged by what becomes of the cluster, not by its own last word.
 @Suite struct AftermathTests {
-    private static func rehearse(_ runbook: String, _ scenario: String) throws -> RehearsalResult {
+    private static func rehearse(_ runbook: String, _ scenario: String) throws -> SimulationResult {
         let plan = try Rehearsing.plan(text: runbook)
-        let (result, _) = Rehearsal.run(plan, in: try Rehearsing.scenario(text: scenario), seed: 1, countsToll: true)
+        let (result, _) = Simulation.run(plan, in: try Rehearsing.scenario(text: scenario), seed: 1, countsToll: true)
         return try #require(result)
     }
 
@@ -60,7 +60,7 @@ import Testing
         #expect(result.outcome == .succeeded && !result.isWell)
         let outage = "; the cluster is left with no quorum and 60 partitions offline"
         #expect(result.verdict.hasSuffix(outage), "\(result.verdict)")
-        var statistics = RehearsalStatistics(scenario: "no_quorum", runbook: "restart")
+        var statistics = SimulationStatistics(scenario: "no_quorum", runbook: "restart")
         statistics.add(result)
         #expect(statistics.wellCount == 0 && statistics.percentile(50) == nil)
         #expect(statistics.paths.first?.ending == "succeeded, with an outage left")
@@ -111,7 +111,7 @@ import Testing
 
 // Goal: several runs of one watch are told, timed and judged each by itself.
 @Suite struct SeveralRunTests {
-    private static func rehearse(_ commands: String = "") throws -> RehearsalResult {
+    private static func rehearse(_ commands: String = "") throws -> SimulationResult {
         try Rehearsing.run(
             Rehearsing.plan(
                 text: """

@@ -10,14 +10,14 @@ import Testing
 
 /// What a scenario has probes told, and how that meets what the world does by itself.
 @Suite struct AnswerTests {
-    private static func world(_ answers: String) throws -> SimulatedWorld {
+    private static func world(_ answers: String) throws -> SimulatedCluster {
         let text = """
             scenario: answering
             cluster: { brokers: 3, nodes: { host1: { roles: [witness] }, host2: { roles: [witness] } } }
             answers:
             \(answers)
             """
-        return SimulatedWorld(try Rehearsing.scenario(text: text), seed: 1)
+        return SimulatedCluster(try Rehearsing.scenario(text: text), seed: 1)
     }
 
     @Test func `the latest answer whose time has come applies`() throws {
@@ -72,12 +72,12 @@ import Testing
         )
         let health = world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/health"))
         #expect(health["status"] == .int(503) && health["body"] == .string("busy"))
-        let page = ProbeOrder.Question.http(url: "https://status.example.com/", port: nil, path: "/")
+        let page = ProbeRequest.Question.http(url: "https://status.example.com/", port: nil, path: "/")
         #expect(world.scriptedFacts(of: nil, asking: page)["status"] == .int(204))
         // The path of a whole address, as a request has one, is a path too.
-        let service = ProbeOrder.Question.http(url: "http://connect:8083/health", port: nil, path: "")
+        let service = ProbeRequest.Question.http(url: "http://connect:8083/health", port: nil, path: "")
         #expect(world.scriptedFacts(of: nil, asking: service)["status"] == .int(503))
-        let other = ProbeOrder.Question.http(url: "http://connect:8083/v2/health", port: nil, path: "")
+        let other = ProbeRequest.Question.http(url: "http://connect:8083/v2/health", port: nil, path: "")
         #expect(world.scriptedFacts(of: nil, asking: other)["status"] == nil)
         let unscripted = world.facts(of: "host1", asking: .http(url: nil, port: "main", path: "/"))
         #expect(unscripted["answered"] == .bool(true) && unscripted["status"] == nil)
@@ -99,16 +99,18 @@ import Testing
               - { kubernetes: "kafka app=kafka", pods: 3, ready_pods: 2, not_ready: kafka-1, reason: CrashLoopBackOff }
             """
         )
-        func told(_ question: ProbeOrder.Question) -> [String: Fact] { world.scriptedFacts(of: nil, asking: question) }
-        let port = world.facts(of: "host1", asking: .tls(TLSQuestion(address: nil, port: "9093", name: nil)))
+        func told(_ question: ProbeRequest.Question) -> [String: Fact] {
+            world.scriptedFacts(of: nil, asking: question)
+        }
+        let port = world.facts(of: "host1", asking: .tls(TLSProbeSpec(address: nil, port: "9093", name: nil)))
         #expect(port["trusted"] == .bool(true) && port["days_left"] == .int(3))
         #expect(port["not_after"] == .moment(Instant(milliseconds: 3 * 86_400_000)))
         #expect(port["names"] == .strings(["a.example"]))
-        let other = told(.tls(TLSQuestion(address: "b.example:443", port: nil, name: nil)))
+        let other = told(.tls(TLSProbeSpec(address: "b.example:443", port: nil, name: nil)))
         #expect(other["trusted"] == .bool(false) && other["days_left"] == .int(90))
 
         func query(_ text: String) -> [String: Fact] {
-            told(.prometheus(PrometheusQuestion(url: "http://p", query: text)))
+            told(.prometheus(PrometheusProbeSpec(url: "http://p", query: text)))
         }
         #expect(query("up == 0")["values"] == .samples([]) && query("up == 0")["value"] == nil)
         #expect(query("load")["value"] == .double(1.5))
@@ -119,21 +121,21 @@ import Testing
         #expect(samples.map(\.labels) == [["group": "a"], [:]] && samples[0].value == 7 && samples[1].value.isNaN)
         #expect(query("lag")["value"] == nil && query("other")["answered"] == nil)
 
-        let pod = told(.kubernetes(KubernetesQuestion(namespace: "kafka", pod: "kafka-0")))
+        let pod = told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", pod: "kafka-0")))
         #expect(pod["ready"] == .bool(true) && pod["restarts"] == .int(4) && pod["phase"] == .string("Running"))
-        let pods = told(.kubernetes(KubernetesQuestion(namespace: "kafka", selector: "app=kafka")))
+        let pods = told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", selector: "app=kafka")))
         #expect(pods["ready"] == .bool(false) && pods["ready_pods"] == .int(2), "\(pods)")
         #expect(pods["not_ready"] == .strings(["kafka-1"]) && pods["reason"] == .string("CrashLoopBackOff"))
-        #expect(told(.kubernetes(KubernetesQuestion(namespace: "kafka", pod: "kafka-1")))["answered"] == nil)
+        #expect(told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", pod: "kafka-1")))["answered"] == nil)
 
         func addresses(_ name: String) -> Fact? {
-            told(.dns(DNSQuestion(name: name, type: .four, server: nil)))["addresses"]
+            told(.dns(DNSProbeSpec(name: name, type: .four, server: nil)))["addresses"]
         }
         #expect(addresses("a.example") == .strings(["192.0.2.1", "192.0.2.2"]))
         #expect(addresses("gone.example") == .strings([]) && addresses("b.example") == nil)
 
-        func attribute(_ mbean: String, _ attribute: String, _ path: String?) -> ProbeOrder.Question {
-            .jmx(JMXQuestion(url: nil, port: "1", mbean: mbean, attribute: attribute, path: path))
+        func attribute(_ mbean: String, _ attribute: String, _ path: String?) -> ProbeRequest.Question {
+            .jmx(JMXProbeSpec(url: nil, port: "1", mbean: mbean, attribute: attribute, path: path))
         }
         let heap = told(attribute("java.lang:type=Memory", "HeapMemoryUsage", "used"))
         #expect(heap["value"] == .double(5) && heap["text"] == .string("5.0"))
@@ -173,7 +175,7 @@ import Testing
                 start: { at: 0s }
                 answers: [{ prometheus: lag, \(answer) }]
                 """
-            return Rehearsal.run(plan, in: try Rehearsing.scenario(text: text), seed: 1).0?.outcome
+            return Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1).0?.outcome
         }
         #expect(try outcome("value: 9.5") == .succeeded)
         #expect(try outcome("value: 10") == .failed)
@@ -216,7 +218,7 @@ import Testing
                 start: { at: 0s }
                 answers: [\(answer)]
                 """
-            let (_, diagnostics) = Rehearsal.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
+            let (_, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
             return (diagnostics.map(\.code), diagnostics.map(\.help))
         }
         #expect(try codes("{ ssh: can-reach }").codes == [])
@@ -246,7 +248,7 @@ import Testing
                 start: { at: 0s }
                 answers: [{ http: "\(place)" }]
                 """
-            return Rehearsal.misfits(of: try Rehearsing.scenario(text: text), with: plan).map(\.code.number)
+            return Simulation.misfits(of: try Rehearsing.scenario(text: text), with: plan).map(\.code.number)
         }
         #expect(try codes("/tasks/0/status") == [])
         #expect(try codes("http://connect:8083/tasks/0/status") == [])

@@ -8,7 +8,7 @@ import Testing
 
 /// What the runbook against cascades refuses, and where it stops.
 @Suite struct CascadeTests {
-    static func rehearse(_ rest: String, cluster: String = "{ zookeeper: 3, brokers: 5 }") throws -> RehearsalResult {
+    static func rehearse(_ rest: String, cluster: String = "{ zookeeper: 3, brokers: 5 }") throws -> SimulationResult {
         let text = """
             scenario: cascade
             cluster: \(cluster)

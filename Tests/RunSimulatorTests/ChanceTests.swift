@@ -62,7 +62,7 @@ import Testing
                 """
         )
         var generator = SplitMix64(seed: 3)
-        func shares(_ length: VaryingLength, _ limits: [Milliseconds]) -> [Int] {
+        func shares(_ length: DurationDistribution, _ limits: [Milliseconds]) -> [Int] {
             let drawn = (0..<10_000).map { _ in generator.length(in: length) }
             #expect(drawn.allSatisfy { length.range.contains($0) })
             return limits.map { limit in (drawn.count { $0 <= limit } + 50) / 100 }

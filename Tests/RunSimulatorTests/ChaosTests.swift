@@ -18,7 +18,7 @@ import Testing
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         var outcomes: Set<RunOutcome> = []
         for seed in Self.seeds {
-            let result = try #require(Rehearsal.run(plan, in: Self.scenario(seed), seed: seed).result)
+            let result = try #require(Simulation.run(plan, in: Self.scenario(seed), seed: seed).result)
             try #require(result.harms.isEmpty, "seed \(seed):\n\(result.text)")
             result.outcome.map { _ = outcomes.insert($0) }
         }
@@ -29,7 +29,7 @@ import Testing
     @Test func `the same faults catch a runbook that starts empty members first`() throws {
         let plan = try Rehearsing.plan(text: DataLossTests.naive)
         let harmed = Self.seeds.filter { seed in
-            Rehearsal.run(plan, in: Self.scenario(seed), seed: seed).result?.harms.isEmpty == false
+            Simulation.run(plan, in: Self.scenario(seed), seed: seed).result?.harms.isEmpty == false
         }
         #expect(!harmed.isEmpty)
     }
@@ -40,10 +40,10 @@ import Testing
         let size: UInt64 = generator.number(below: 3) == 0 ? 5 : 3
         scenario.cluster.members = (1...size).map { Scenario.Member(name: NodeName("zk\($0)")) }
         scenario.cluster.brokers = [Scenario.Broker(name: "kafka1")]
-        scenario.durations.startMember = VaryingLength(.seconds(1) ... .seconds(15))
-        scenario.durations.election = VaryingLength(.seconds(1) ... .seconds(4))
+        scenario.durations.startMember = DurationDistribution(.seconds(1) ... .seconds(15))
+        scenario.durations.election = DurationDistribution(.seconds(1) ... .seconds(4))
         scenario.people = (["ada", "bo"] as [PersonName]).map { name in
-            let after = VaryingLength(.seconds(5) ... .minutes(4))
+            let after = DurationDistribution(.seconds(5) ... .minutes(4))
             return Scenario.Person(name: name, roles: ["sre"], answer: .grant, after: after)
         }
         scenario.start = .at(.minutes(1))

@@ -33,7 +33,7 @@ import Testing
         _ scenario: String = "failback",
         adding answer: String? = nil,
         seed: UInt64 = 1
-    ) throws -> RehearsalResult {
+    ) throws -> SimulationResult {
         var text = try Rehearsing.text("examples/scenarios/\(scenario).yaml")
         if let answer {
             text = text.replacing("\n\npeople:", with: "\n  - \(answer)\n\npeople:")

@@ -27,7 +27,7 @@ import Testing
         shares.map { "control1: /opt/failover/switch consumers us-west-2 \($0)" }
     }
 
-    private static func rehearse(_ scenario: String) throws -> RehearsalResult {
+    private static func rehearse(_ scenario: String) throws -> SimulationResult {
         try Rehearsing.run(Rehearsing.plan("multi_dc_failover"), in: Rehearsing.scenario(scenario))
     }
 
@@ -109,7 +109,7 @@ import Testing
     }
 
     private static func expectNothingBeforeApproval(
-        in result: RehearsalResult,
+        in result: SimulationResult,
         at gate: StepKey,
         by person: String
     ) throws {

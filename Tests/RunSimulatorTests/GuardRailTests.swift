@@ -25,7 +25,7 @@ import Testing
         """
     }
 
-    private static func rehearse(_ head: String, _ scenario: String) throws -> RehearsalResult {
+    private static func rehearse(_ head: String, _ scenario: String) throws -> SimulationResult {
         try Rehearsing.run(
             Rehearsing.plan(text: self.runbook(head)),
             in: Rehearsing.scenario(
@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test func `people are asked before a runbook that needs them, by the gate that a live engine puts there`() throws {
-        func answered(_ answer: String) throws -> RehearsalResult {
+        func answered(_ answer: String) throws -> SimulationResult {
             try Self.rehearse(
                 "autonomy: approve",
                 """
@@ -91,7 +91,7 @@ import Testing
                 until: 10m
                 """
         )
-        let result = try #require(Rehearsal.run(plan, in: scenario, seed: 1).result)
+        let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         if other == "kafka1" {
             #expect(result.outcome == nil)
             #expect(try result.entry(.trigger, "called it off").at == Instant(milliseconds: 180_000))
@@ -112,7 +112,7 @@ import Testing
                 until: 10m
                 """
         )
-        let result = try #require(Rehearsal.run(plan, in: scenario, seed: 1).result)
+        let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil)
         #expect(try result.entry(.trigger, "does not start").text.contains("names nobody to ask"))
     }
@@ -128,7 +128,7 @@ import Testing
                 until: 10m
                 """
         )
-        let result = try #require(Rehearsal.run(plan, in: scenario, seed: 1).result)
+        let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil && result.commands == [])
         #expect(try result.entry(.trigger, "waits: ").text.contains("3 of its 5 nodes are down"))
         #expect(try result.entry(.notice, "waits although").text.contains("panic threshold of 50 %"))

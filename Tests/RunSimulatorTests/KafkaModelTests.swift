@@ -10,10 +10,10 @@ import Testing
 
 /// The facts of the kafka probe in the states that were recorded on Apache Kafka 3.9.
 @Suite struct KafkaModelTests {
-    private func world(_ cluster: String, _ rest: String = "") throws -> SimulatedWorld {
+    private func world(_ cluster: String, _ rest: String = "") throws -> SimulatedCluster {
         let durations = "durations: { start_broker: 20s, catch_up: 10s }"
         let text = "scenario: model\ncluster: { brokers: 3, partitions: 9, \(cluster) }\n\(durations)\n\(rest)"
-        return SimulatedWorld(try Rehearsing.scenario(text: text), seed: 1)
+        return SimulatedCluster(try Rehearsing.scenario(text: text), seed: 1)
     }
 
     @Test func `a killed broker stays listed until its ZooKeeper session expires`() throws {
@@ -136,7 +136,7 @@ import Testing
     }
 }
 
-extension SimulatedWorld {
+extension SimulatedCluster {
     fileprivate mutating func advance(seconds: Int64) {
         self.advance(to: self.now + .seconds(seconds))
     }

@@ -17,13 +17,13 @@ import Testing
         in name: String,
         planting defects: Set<ProbeDefect> = [],
         adjust: (inout Scenario) -> Void = { _ in }
-    ) throws -> RehearsalResult {
+    ) throws -> SimulationResult {
         let path = "\(isShipped ? "" : "\(self.fixtures)/")runbooks/\(runbook).yaml"
         var scenario = try Rehearsing.scenario(text: Rehearsing.text("\(self.fixtures)/scenarios/\(name).yaml"))
         scenario.cluster.plantedDefects = defects
         adjust(&scenario)
         let plan = try Rehearsing.plan(text: Rehearsing.text(path), path: path)
-        return try #require(Rehearsal.run(plan, in: scenario, seed: 1).result)
+        return try #require(Simulation.run(plan, in: scenario, seed: 1).result)
     }
 
     // MARK: Probes

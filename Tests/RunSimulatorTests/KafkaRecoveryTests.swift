@@ -52,7 +52,7 @@ import Testing
 
     @Test func `a notification shows the false clause of a long condition, with its values`() throws {
         let slow = try KafkaOutageTests.simulate("cascade_failure", isShipped: true, in: "two_brokers_down_min_isr_1") {
-            $0.durations.catchUp = VaryingLength(Milliseconds.minutes(600)...Milliseconds.minutes(600))
+            $0.durations.catchUp = DurationDistribution(Milliseconds.minutes(600)...Milliseconds.minutes(600))
         }
         let text = try slow.entry(.notice, "Stopped at validate_cluster").text
         #expect(text.contains("kafka1 (r.under_replicated is 60)") && !text.contains("results.all"), "\(text)")

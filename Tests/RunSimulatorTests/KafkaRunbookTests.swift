@@ -12,7 +12,7 @@ import Testing
         _ scenario: String,
         changing changes: [(String, String)] = [],
         seed: UInt64 = 1
-    ) throws -> RehearsalResult {
+    ) throws -> SimulationResult {
         var text = try Rehearsing.text("examples/scenarios/\(scenario).yaml")
         for (old, new) in changes {
             try #require(text.contains(old), "the scenario has changed: \(old)")
@@ -23,7 +23,7 @@ import Testing
 
     // MARK: The roll
 
-    private static func roll(_ changes: [(String, String)] = [], seed: UInt64 = 1) throws -> RehearsalResult {
+    private static func roll(_ changes: [(String, String)] = [], seed: UInt64 = 1) throws -> SimulationResult {
         try self.rehearse("rolling_restart_kafka", "roll_brokers", changing: changes, seed: seed)
     }
 

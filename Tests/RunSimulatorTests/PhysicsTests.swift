@@ -9,7 +9,7 @@ import Testing
 
 /// What the pretend world must do as the real one does, or a rehearsal would flatter a runbook.
 @Suite struct PhysicsTests {
-    private static func rehearse(_ step: String, _ world: String) throws -> RehearsalResult {
+    private static func rehearse(_ step: String, _ world: String) throws -> SimulationResult {
         let plan = try Rehearsing.plan(
             text: "runbook: one\ntargets: { brokers: { role: kafka_broker } }\nsteps: [{ id: it, \(step) }]"
         )

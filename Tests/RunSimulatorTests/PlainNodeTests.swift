@@ -16,7 +16,7 @@ import Testing
         """
     private static let trigger = "triggers: [{ condition: \"web.exists(n, n.health == 'down')\", for: 5s }]"
 
-    private static func simulate(_ steps: [String], _ scenario: String, head: String = "") throws -> RehearsalResult {
+    private static func simulate(_ steps: [String], _ scenario: String, head: String = "") throws -> SimulationResult {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: sample
@@ -28,7 +28,7 @@ import Testing
         )
         let start = head.isEmpty ? "start: { at: 1m }" : "until: 10m"
         let text = "scenario: s\n\(self.cluster)\n\(start)\n\(scenario)"
-        return try #require(Rehearsal.run(plan, in: Rehearsing.scenario(text: text), seed: 1).result)
+        return try #require(Simulation.run(plan, in: Rehearsing.scenario(text: text), seed: 1).result)
     }
 
     /// The text of a message that is sent after the steps.

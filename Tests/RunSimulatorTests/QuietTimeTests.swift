@@ -36,7 +36,7 @@ import Testing
         let plan = try Rehearsing.plan(text: runbook)
         let world = try Rehearsing.scenario(text: scenario)
         func text(_ skips: Bool) -> String? {
-            Rehearsal.run(plan, in: world, seed: seed, countsToll: true, skipsQuietTime: skips).result.map {
+            Simulation.run(plan, in: world, seed: seed, countsToll: true, skipsQuietTime: skips).result.map {
                 "\($0.json.text)\($0.moments)\($0.toll.map { "\($0)" } ?? "")"
             }
         }

@@ -38,7 +38,7 @@ import Testing
         _ steps: String,
         _ rest: String = "start: { at: 0s }",
         seed: UInt64 = 1
-    ) throws -> RehearsalResult {
+    ) throws -> SimulationResult {
         try Rehearsing.run(
             Rehearsing.plan(text: self.runbook(steps)),
             in: Rehearsing.scenario(text: self.scenario(rest)),
@@ -108,7 +108,7 @@ import Testing
                 """
             )
         )
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1)
         #expect(result?.ending == .notStarted(reason: "the trigger's condition does not hold"))
         #expect(result?.isWell == false)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
@@ -117,7 +117,7 @@ import Testing
     @Test func `what a monitor cannot see does not trigger`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         let text = Self.scenario("timeline: [{ at: 1s, cut: kafka2 }]\nuntil: 10m")
-        let (result, diagnostics) = Rehearsal.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
         #expect(result?.outcome == nil)
         #expect(result?.timeline.contains { $0.text == "cannot be seen" } ?? false)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
@@ -126,7 +126,7 @@ import Testing
     @Test func `a plan without triggers cannot wait for one`() throws {
         var plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         plan.triggers = []
-        let (result, diagnostics) = Rehearsal.run(plan, in: try Rehearsing.scenario(text: Self.scenario("")), seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: Self.scenario("")), seed: 1)
         #expect(result == nil)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(611)])
     }
@@ -180,13 +180,13 @@ import Testing
             """
         let plan = try Rehearsing.plan(text: Self.runbook(steps))
         let scenario = try Rehearsing.scenario(text: Self.scenario("start: { at: 0s }\nuntil: 11h"))
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1)
         #expect(result?.ending == .unfinished(waitsFor: ["step sit"]))
         #expect(try #require(result).endedAt < Instant(milliseconds: 3_600_000))
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(615)])
         // One look a second is no trouble, for as long.
         let calmer = try Rehearsing.plan(text: Self.runbook(steps.replacing("1ms", with: "1s")))
-        #expect(Rehearsal.run(calmer, in: scenario, seed: 1).result?.outcome == .failed)
+        #expect(Simulation.run(calmer, in: scenario, seed: 1).result?.outcome == .failed)
     }
 
     @Test func `a run in doubt that nobody settles names what it waits for`() throws {
@@ -194,7 +194,7 @@ import Testing
         let plan = try Rehearsing.plan(text: Self.runbook(steps))
         let rest = "start: { at: 0s }\ncommands: [{ on: kafka2, doubtful: 1 }]\nuntil: 30m"
         let scenario = try Rehearsing.scenario(text: Self.scenario(rest))
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1)
         #expect(result?.ending == .unfinished(waitsFor: ["a person to settle restart on kafka2"]))
         #expect(result?.endedAt == Instant(milliseconds: 30 * 60_000))
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(610)])
@@ -218,7 +218,7 @@ import Testing
         let plan = try Rehearsing.plan(text: Self.runbook("- id: rest\n  pause: parameters.pause"))
         func seconds(_ rest: String, _ given: [String: String] = [:]) throws -> Int64? {
             let scenario = try Rehearsing.scenario(text: Self.scenario("start: { at: 0s }\n\(rest)"))
-            return Rehearsal.run(plan, in: scenario, seed: 1, given: given).result?.duration.map { $0.count / 1_000 }
+            return Simulation.run(plan, in: scenario, seed: 1, given: given).result?.duration.map { $0.count / 1_000 }
         }
         #expect(try seconds("") == 1)
         #expect(try seconds("parameters: { pause: 5s }") == 5)
@@ -232,7 +232,7 @@ import Testing
     func `a parameter that does not fit is refused`(given: [String: String], message: String) throws {
         let plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         let scenario = try Rehearsing.scenario(text: Self.scenario())
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: 1, given: given)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1, given: given)
         #expect(result == nil)
         #expect(diagnostics.map(\.message) == [message])
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(613)])
@@ -255,7 +255,7 @@ import Testing
     @Test func `a selection without nodes is warned of`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook("- id: done\n  finish: { outcome: succeeded }"))
         let text = "scenario: small\ncluster: { brokers: 1 }\nstart: { at: 0s }"
-        let (result, diagnostics) = Rehearsal.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
+        let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
         #expect(result?.isWell == true)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(616)])
         #expect(!diagnostics.hasErrors)

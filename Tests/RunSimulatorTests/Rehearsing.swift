@@ -48,8 +48,8 @@ enum Rehearsing {
     }
 
     /// A rehearsal that nothing keeps from its end.
-    static func run(_ plan: Plan, in scenario: Scenario, seed: UInt64 = 1) throws -> RehearsalResult {
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: seed)
+    static func run(_ plan: Plan, in scenario: Scenario, seed: UInt64 = 1) throws -> SimulationResult {
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: seed)
         #expect(diagnostics.isEmpty, "\(diagnostics.map(\.message))")
         return try #require(result)
     }
@@ -59,7 +59,7 @@ enum Rehearsing {
     }
 }
 
-extension RehearsalResult {
+extension SimulationResult {
     /// The first entry of a kind whose text contains `part`.
     func entry(_ kind: TimelineEntry.Kind, _ part: String) throws -> TimelineEntry {
         let complaint = Comment(rawValue: "no \(kind) says '\(part)' in\n\(self.text)")

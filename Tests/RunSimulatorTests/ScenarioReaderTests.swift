@@ -93,24 +93,24 @@ import Testing
         #expect(scenario.faults.map(\.kind) == [.wipe, .kill, .cut, .hang, .heal, .start])
         #expect(scenario.faults.map(\.chance) == [nil, nil, nil, nil, nil, 50])
         #expect(scenario.faults[4] == Scenario.Fault(at: .minutes(5), .heal, ["kafka2", "zk2"]))
-        #expect(scenario.durations.startBroker == VaryingLength(.seconds(3) ... .seconds(4)))
+        #expect(scenario.durations.startBroker == DurationDistribution(.seconds(3) ... .seconds(4)))
         #expect(scenario.durations.probe == .always(Milliseconds(9)))
         var ada = Scenario.Person(
             name: "ada",
             roles: ["sre", "dba"],
             answer: .deny,
-            after: VaryingLength(.seconds(1) ... .seconds(2))
+            after: DurationDistribution(.seconds(1) ... .seconds(2))
         )
         ada.chance = 90
         #expect(scenario.people == [ada, Scenario.Person(name: "bo", roles: ["sre"], answer: .never)])
         let step = scenario.mishaps[0].step
-        var hanging = Scenario.Mishap(verb: "any", nodes: ["kafka2"], kind: .hangs, times: nil)
+        var hanging = Scenario.CommandOverride(verb: "any", nodes: ["kafka2"], kind: .hangs, times: nil)
         hanging.chance = 30
         hanging.attempt = 2
         #expect(step?.value == "start_broker")
         #expect(
             scenario.mishaps == [
-                Scenario.Mishap(
+                Scenario.CommandOverride(
                     verb: "start",
                     step: step,
                     nodes: ["kafka1"],
@@ -118,7 +118,7 @@ import Testing
                     times: 2
                 ),
                 hanging,
-                Scenario.Mishap(verb: "any", nodes: ["zk1"], kind: .doubtful, times: 1),
+                Scenario.CommandOverride(verb: "any", nodes: ["zk1"], kind: .doubtful, times: 1),
             ]
         )
         #expect(scenario.cluster.hosts.map(\.roles) == [["witness"]])

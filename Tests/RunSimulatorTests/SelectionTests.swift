@@ -29,7 +29,7 @@ import Testing
             timeout: 5m
         """
 
-    private static func rehearse(_ parameters: String = "{}") throws -> RehearsalResult {
+    private static func rehearse(_ parameters: String = "{}") throws -> SimulationResult {
         let scenario = "scenario: some\ncluster: { brokers: 4 }\nstart: { at: 0s }\nparameters: \(parameters)"
         return try Rehearsing.run(Rehearsing.plan(text: self.runbook), in: Rehearsing.scenario(text: scenario))
     }

@@ -10,16 +10,16 @@ import Testing
 
 /// The physics, by what probes see.
 @Suite struct SimulatedWorldTests {
-    static func world(_ cluster: String, seed: UInt64 = 1) throws -> SimulatedWorld {
+    static func world(_ cluster: String, seed: UInt64 = 1) throws -> SimulatedCluster {
         let text = "scenario: physics\ncluster: \(cluster)"
-        return SimulatedWorld(try Rehearsing.scenario(text: text), seed: seed)
+        return SimulatedCluster(try Rehearsing.scenario(text: text), seed: seed)
     }
 
     static func after(_ seconds: Int64) -> Instant {
         Instant(milliseconds: seconds * 1_000)
     }
 
-    static let ask = ProbeOrder.Question.zookeeper([.srvr, .diskEpoch, .clusterID])
+    static let ask = ProbeRequest.Question.zookeeper([.srvr, .diskEpoch, .clusterID])
 
     @Test func `a healthy ensemble has one leader and everyone's data`() throws {
         let world = try Self.world("{ zookeeper: 3, id: abc }")
@@ -130,7 +130,7 @@ import Testing
 
     @Test func `a broker serves when it has started, and is whole when it has caught up`() throws {
         var world = try Self.world("{ zookeeper: 3, brokers: 4, partitions: 40 }")
-        let ask = ProbeOrder.Question.kafka([.metadata, .replication])
+        let ask = ProbeRequest.Question.kafka([.metadata, .replication])
         #expect(world.facts(of: "kafka1", asking: ask)["under_replicated"] == .int(0))
         world.strike(.kill, ["kafka2"])
         world.advance(to: Self.after(20))
@@ -157,9 +157,9 @@ import Testing
 
     @Test func `every fact is a field of the probe's result`() throws {
         let world = try Self.world("{ zookeeper: 3, brokers: 3 }")
-        let probes: [(ProbeSpecification, ProbeOrder.Question, NodeName)] = [
-            (.zookeeper(ask: [.mntr]), .zookeeper(ZooKeeperQuestion.allCases), "zk3"),
-            (.kafka(ask: []), .kafka(KafkaQuestion.allCases), "kafka1"),
+        let probes: [(ProbeSpecification, ProbeRequest.Question, NodeName)] = [
+            (.zookeeper(ask: [.mntr]), .zookeeper(ZooKeeperProbeSpec.allCases), "zk3"),
+            (.kafka(ask: []), .kafka(KafkaProbeSpec.allCases), "kafka1"),
             (.tcp(port: "broker"), .tcp(port: "broker"), "kafka1"),
         ]
         for (specification, question, node) in probes {

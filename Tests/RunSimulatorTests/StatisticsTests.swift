@@ -11,12 +11,12 @@ import Testing
     private static func result(
         seed: UInt64,
         took seconds: Int64,
-        _ ending: RehearsalResult.Ending = .ended(.succeeded, reason: ""),
+        _ ending: SimulationResult.Ending = .ended(.succeeded, reason: ""),
         path: [StepKey] = ["look", "each", "each[0]/start", "each[1]/start", "done"],
         harm: Bool = false
-    ) -> RehearsalResult {
+    ) -> SimulationResult {
         let end = Instant(milliseconds: seconds * 1_000)
-        return RehearsalResult(
+        return SimulationResult(
             scenario: "storm",
             runbook: "mend",
             seed: seed,
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test func `percentiles are times that were taken, and only of what ended well`() {
-        var statistics = RehearsalStatistics(scenario: "storm", runbook: "mend")
+        var statistics = SimulationStatistics(scenario: "storm", runbook: "mend")
         #expect(statistics.percentile(50) == nil)
         for second in (1...100).reversed() {
             statistics.add(Self.result(seed: UInt64(second), took: Int64(second)))
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `ways are counted by the steps they take and how they end`() {
-        var statistics = RehearsalStatistics(scenario: "storm", runbook: "mend")
+        var statistics = SimulationStatistics(scenario: "storm", runbook: "mend")
         statistics.add(Self.result(seed: 7, took: 3, .ended(.escalated, reason: ""), path: ["look", "give_up"]))
         for seed in UInt64(8)...10 {
             statistics.add(Self.result(seed: seed, took: 3))
@@ -64,12 +64,12 @@ import Testing
         func report() throws -> String {
             let plan = try Rehearsing.plan("zookeeper_quorum_loss")
             let scenario = try Rehearsing.scenario("quorum_down")
-            var statistics = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+            var statistics = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
             for seed in UInt64(1)...10 {
                 statistics.add(try Rehearsing.run(plan, in: scenario, seed: seed))
             }
             #expect(statistics.wellCount == 10)
-            return statistics.text + statistics.json.text + RehearsalStatistics.comparison(statistics, statistics)
+            return statistics.text + statistics.json.text + SimulationStatistics.comparison(statistics, statistics)
         }
         #expect(try report() == report())
     }
@@ -80,38 +80,38 @@ import Testing
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         let scenario = try Rehearsing.scenario("quorum_down")
         let results = try (UInt64(1)...12).map { try Rehearsing.run(plan, in: scenario, seed: $0) }
-        var whole = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+        var whole = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
         for result in results {
             whole.add(result)
         }
         for size in 1...12 {
             let parts = stride(from: 0, to: results.count, by: size).map { start in
-                var part = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+                var part = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
                 for result in results[start..<min(start + size, results.count)] {
                     part.add(result)
                 }
                 return part
             }
-            var sum = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+            var sum = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
             for part in parts.reversed() {
                 sum.add(part)
             }
             #expect(sum.text == whole.text && sum.json.text == whole.json.text, "parts of \(size)")
-            #expect(RehearsalStatistics.svg([sum]) == RehearsalStatistics.svg([whole]), "parts of \(size)")
+            #expect(SimulationStatistics.svg([sum]) == SimulationStatistics.svg([whole]), "parts of \(size)")
         }
     }
 
     @Test func `the picture has a bar for each part in which something ended, and the percentiles`() throws {
-        var statistics = RehearsalStatistics(scenario: "a <storm>", runbook: "mend & end")
+        var statistics = SimulationStatistics(scenario: "a <storm>", runbook: "mend & end")
         for second in 1...100 {
             statistics.add(Self.result(seed: UInt64(second), took: Int64(second)))
         }
-        let svg = RehearsalStatistics.svg([statistics])
+        let svg = SimulationStatistics.svg([statistics])
         #expect(svg.hasPrefix("<svg xmlns=\"http://www.w3.org/2000/svg\"") && svg.hasSuffix("</svg>\n"))
         #expect(svg.contains("mend &amp; end in a &lt;storm&gt;, 100 rehearsals"))
         #expect(svg.contains(">P50 50s<") && svg.contains(">P95 1m35s<") && svg.contains(">P99 1m39s<"))
         #expect(svg.components(separatedBy: "<title>").count - 1 > 20)
-        let none = RehearsalStatistics.svg([RehearsalStatistics(scenario: "s", runbook: "r")])
+        let none = SimulationStatistics.svg([SimulationStatistics(scenario: "s", runbook: "r")])
         #expect(none.contains("none of them ended well"))
     }
 

@@ -10,7 +10,7 @@ import Testing
 @Suite struct TriggerWatchTests {
     static let mostAreDown = "size(brokers.filter(b, b.health == 'down')) * 2 > size(brokers)"
 
-    static func watch(_ condition: String = Self.mostAreDown, holdsFor: String = "30s") throws -> TriggerWatch {
+    static func watch(_ condition: String = Self.mostAreDown, holdsFor: String = "30s") throws -> TriggerEvaluator {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: watched
@@ -26,7 +26,7 @@ import Testing
                 """
         )
         let nodes = (1...3).map { Node(name: NodeName("b\($0)"), host: "b\($0)", roles: ["kafka_broker"]) }
-        return TriggerWatch(
+        return TriggerEvaluator(
             trigger: try #require(plan.triggers.first),
             of: plan,
             parameters: [:],
@@ -50,7 +50,7 @@ import Testing
         var watch = try Self.watch()
         #expect(watch.observe(Self.reports("up", "down", "up"), at: Self.at(0)) == .quiet)
         #expect(watch.wakeAt == nil)
-        let holding = TriggerWatch.Finding.holding(since: Self.at(10), until: Self.at(40))
+        let holding = TriggerEvaluator.Finding.holding(since: Self.at(10), until: Self.at(40))
         #expect(watch.observe(Self.reports("up", "down", "down"), at: Self.at(10)) == holding)
         #expect(watch.wakeAt == Self.at(40))
         #expect(watch.clockReached(at: Self.at(39)) == holding)
@@ -147,7 +147,7 @@ import Testing
     }
 
     /// A condition that holds on fires once, and what nobody can tell is so for a reason.
-    private static func kind(_ finding: TriggerWatch.Finding) -> String {
+    private static func kind(_ finding: TriggerEvaluator.Finding) -> String {
         switch finding {
         case .fired, .spent: "holds"
         case .unknown(let reason): "unknown: \(reason)"
@@ -156,7 +156,7 @@ import Testing
     }
 }
 
-extension TriggerWatch {
+extension TriggerEvaluator {
     /// Takes in what was seen of some nodes, with what is thought of them among the facts.
     fileprivate mutating func observe(_ reports: [ProbeReport], at moment: Instant) -> Finding {
         for report in reports {

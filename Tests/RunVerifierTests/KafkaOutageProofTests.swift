@@ -15,7 +15,7 @@ import Testing
     static func prover(
         _ mode: KafkaAssumptions.Mode,
         minISR: Int = 2,
-        begin: [String: [Assumptions.Beginning]] = [:],
+        begin: [String: [Assumptions.InitialState]] = [:],
         planting defects: Set<ProbeDefect> = []
     ) -> Prover {
         var prover = Prover(begin: begin)
@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test func `a probe that describes configs without a ZooKeeper quorum blocks a broker`() throws {
-        let begin: [String: [Assumptions.Beginning]] = [
+        let begin: [String: [Assumptions.InitialState]] = [
             "ensemble": [.down], "zk1": [.up], "brokers": [.up], "kafka3": [.down],
         ]
         let planted = Self.prover(.zookeeper, begin: begin, planting: [.describesConfigsWithoutQuorum])
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test func `a probe that depends on DescribeQuorum gets a healthy broker restarted without a leader`() throws {
-        let begin: [String: [Assumptions.Beginning]] = ["brokers": [.up]]
+        let begin: [String: [Assumptions.InitialState]] = ["brokers": [.up]]
         let planted = Self.prover(.kraft, begin: begin, planting: [.dependsOnDescribeQuorum, .monitorsControllerPort])
         #expect(try Self.violated("restart_service", by: planted).contains(Self.writes))
         #expect(try !Self.violated("restart_service", by: Self.prover(.kraft, begin: begin)).contains(Self.writes))
@@ -73,9 +73,9 @@ import Testing
         #expect(try Self.violated("cascade_failure", by: prover) == violated)
     }
 
-    @Test(arguments: [Assumptions.Beginning.up, .down], [[], [ProbeDefect.omitsCombinedControllers]])
+    @Test(arguments: [Assumptions.InitialState.up, .down], [[], [ProbeDefect.omitsCombinedControllers]])
     func `the cascade runbook cannot succeed when most combined nodes are down`(
-        first: Assumptions.Beginning,
+        first: Assumptions.InitialState,
         defects: [ProbeDefect]
     ) throws {
         let prover = Self.prover(.combined, begin: ["brokers": [.down], "kafka1": [first]], planting: Set(defects))
@@ -104,12 +104,12 @@ import Testing
         #expect(report.exploration.isComplete && report.violated == [])
     }
 
-    @Test(arguments: KafkaAssumptions.Mode.allCases, [(1, Assumptions.Beginning.up), (2, .down), (3, .up)])
+    @Test(arguments: KafkaAssumptions.Mode.allCases, [(1, Assumptions.InitialState.up), (2, .down), (3, .up)])
     func `the cascade runbook recovers two or three brokers`(
         mode: KafkaAssumptions.Mode,
-        cluster: (minISR: Int, first: Assumptions.Beginning)
+        cluster: (minISR: Int, first: Assumptions.InitialState)
     ) throws {
-        let begin: [String: [Assumptions.Beginning]] = ["brokers": [.down], "kafka1": [cluster.first]]
+        let begin: [String: [Assumptions.InitialState]] = ["brokers": [.down], "kafka1": [cluster.first]]
         let prover = KafkaOutageProofTests.prover(mode, minISR: cluster.minISR, begin: begin)
         try Self.expectProved("cascade_failure", by: prover)
     }

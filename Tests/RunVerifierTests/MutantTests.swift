@@ -239,7 +239,7 @@ import Testing
               - possible: { ends: escalated }
             """
         let text = Prover.runbook(steps, properties: properties)
-        let beginnings: [String: [Assumptions.Beginning]] = ["ensemble": [.up, .lost]]
+        let beginnings: [String: [Assumptions.InitialState]] = ["ensemble": [.up, .lost]]
         let reduced = try Prover(faults: 1, lies: 1, begin: beginnings).report(on: text)
         let full = try Prover(faults: 1, lies: 1, begin: beginnings, isReduced: false).report(on: text)
         #expect(reduced.violated == full.violated)

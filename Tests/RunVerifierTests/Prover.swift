@@ -30,7 +30,7 @@ struct Prover {
         crashes: Int = 0,
         cancels: Int = 0,
         nodes: [String: Int] = [:],
-        begin: [String: [Assumptions.Beginning]] = [:],
+        begin: [String: [Assumptions.InitialState]] = [:],
         isReduced: Bool = true
     ) {
         self.nodes = nodes
@@ -70,8 +70,8 @@ struct Prover {
         }
         let real = self.configured.map { Inventory(clusterName: "real", clusterID: "", nodes: $0, services: []) }
         let inventory =
-            real.map { PretendInventory.make(for: plan, parameters: parameters, counts: self.nodes, from: $0) }
-            ?? PretendInventory.make(
+            real.map { SyntheticInventory.make(for: plan, parameters: parameters, counts: self.nodes, from: $0) }
+            ?? SyntheticInventory.make(
                 for: plan,
                 parameters: parameters,
                 counts: self.nodes,

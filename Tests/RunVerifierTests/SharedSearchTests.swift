@@ -16,7 +16,7 @@ import Testing
         var text: String
     }
 
-    private static func found(_ verification: Verification, with crew: Crew?) throws -> Found {
+    private static func found(_ verification: Verification, with crew: ParallelRunner?) throws -> Found {
         let exploration = verification.explore(with: crew)
         let report = VerificationReport(verification, exploration)
         return Found(

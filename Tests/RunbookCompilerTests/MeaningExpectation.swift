@@ -101,7 +101,7 @@ func expectSlip(
     of diagnostic: Diagnostic?,
     in source: MarkedSource,
     at location: Testing.SourceLocation
-) -> Diagnostic.Slip? {
+) -> Diagnostic.Typo? {
     guard let diagnostic, let help = diagnostic.help, help.hasPrefix("did you mean '"), help.hasSuffix("'?") else {
         #expect(diagnostic?.slip == nil, sourceLocation: location)
         return diagnostic?.slip

@@ -30,7 +30,7 @@ import Testing
         #expect(scenario.name == name)
         func account(_ path: String, in scenario: Scenario) throws -> Incident.Account {
             let plan = try Tried.plan(text: Tried.text(path), path: path)
-            let (result, _) = Rehearsal.run(plan, in: scenario, seed: seed, countsToll: true)
+            let (result, _) = Simulation.run(plan, in: scenario, seed: seed, countsToll: true)
             return Incident.Account(runbook: plan.runbook, result: try #require(result), warnings: [])
         }
         let unguarded = try account("\(self.folder)/\(name).yaml", in: scenario.withoutGuardRails)

@@ -147,9 +147,10 @@ import Testing
         }
         let language = [
             words(Autonomy.self), words(Severity.self), words(RunOutcome.self), words(ParameterSyntax.Kind.self),
-            words(ZooKeeperQuestion.self), words(KafkaQuestion.self), words(ServiceVerb.self), words(EffectClass.self),
+            words(ZooKeeperProbeSpec.self), words(KafkaProbeSpec.self), words(ServiceVerb.self),
+            words(EffectClass.self),
             words(RepeatPolicy.self), ["all", "any"], words(ApproveAction.Silence.self), words(Retry.Backoff.self),
-            words(BecomeMethod.self), words(ApprovalAnswer.self), words(NodeBeginning.self),
+            words(BecomeMethod.self), words(ApprovalAnswer.self), words(NodeInitialState.self),
             words(DNSAddressType.self), words(AlertSyntax.CatchUp.self), ["undo"],
             ["GET", "HEAD"], ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],
             // No step cancels its run.
@@ -164,7 +165,7 @@ import Testing
             Set(inConfigurations.map { $0.compactMap(\.stringValue) })
                 == [
                     words(Channel.Mail.Encryption.self), ["systemctl"], words(BecomeMethod.self),
-                    words(ZooKeeperQuestion.self), words(KafkaQuestion.self), words(DNSAddressType.self),
+                    words(ZooKeeperProbeSpec.self), words(KafkaProbeSpec.self), words(DNSAddressType.self),
                     words(KafkaAccess.Login.Mechanism.self), words(LogSettings.Format.self),
                     words(LogSettings.Level.self).flatMap { [$0, $0.uppercased()] }, ["prometheus"], ["conservative"],
                     ["socket", "zookeeper", "kafka", "tls", "http", "jmx", "kubernetes"],

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `slow nodes may be waited for, and high throughput has its own interval while it is on`() throws {
-        func watch(_ monitoring: String) throws -> WatchSettings {
+        func watch(_ monitoring: String) throws -> MonitorSettings {
             let loaded = Loaded.withCluster("monitoring: { \(monitoring) }")
             #expect(loaded.diagnostics == [])
             return try #require(loaded.configuration).watch

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import CronCalendar
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -42,7 +42,7 @@ import Testing
         )
         #expect(loaded.diagnostics == [])
         let configuration = try #require(loaded.configuration)
-        var expected = WatchSettings()
+        var expected = MonitorSettings()
         expected.every = .seconds(5)
         expected.timeout = .seconds(2)
         expected.downAfter = 3
@@ -58,10 +58,10 @@ import Testing
         expected.startsBeforeAsking = 3
         expected.startsBeforeRefusing = 4
         expected.brakeWindow = .minutes(120)
-        expected.touch = TouchLimits(
+        expected.touch = BlastRadiusLimits(
             perRun: 5,
             perDomain: 2,
-            together: TogetherLimits(targets: 9, perDomain: 4, window: .minutes(20))
+            together: SharedBlastRadiusLimits(targets: 9, perDomain: 4, window: .minutes(20))
         )
         expected.load = LoadRule(
             url: "http://p",
@@ -87,7 +87,7 @@ import Testing
         ]
         #expect(configuration.watch == expected)
         #expect(configuration.watchedRunbooks.map(\.value) == ["/etc/selfheal/books/a.yaml", "/srv/b.yaml"])
-        #expect(Loaded.withCluster("").configuration?.watch == WatchSettings())
+        #expect(Loaded.withCluster("").configuration?.watch == MonitorSettings())
         #expect(Loaded.withCluster("monitoring: { interval: 2s }").configuration?.watch.timeout == Milliseconds(1_600))
     }
 

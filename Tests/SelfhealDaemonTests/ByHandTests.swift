@@ -29,16 +29,16 @@ import Testing
         _ text: String,
         _ parameters: [String: Fact],
         isAnyway: Bool = false
-    ) async throws -> [HandNews] {
-        let order = HandOrder(
+    ) async throws -> [RunProgress] {
+        let order = ManualRunOrder(
             plan: try PlanFixture.plan(text),
             parameters: parameters,
             secrets: nil,
             source: text,
             isAnyway: isAnyway
         )
-        let line = OperatorLine(configuration: service.engine.configuration)
-        var news: [HandNews] = []
+        let line = OperatorClient(configuration: service.engine.configuration)
+        var news: [RunProgress] = []
         let isThere = try await line.follow(.carryOut(order)) { item in
             news.append(item)
             // A run that waits for people is looked away from.
@@ -51,7 +51,7 @@ import Testing
         return news
     }
 
-    private func refusal(_ news: [HandNews]) -> HandNews.Refusal? {
+    private func refusal(_ news: [RunProgress]) -> RunProgress.Refusal? {
         news.compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }.first
     }
 
@@ -70,7 +70,7 @@ import Testing
         }
         #expect(machine.outcome == .succeeded)
         #expect(Service.ledger(folder) == ["by hand"])
-        let line = OperatorLine(configuration: service.engine.configuration)
+        let line = OperatorClient(configuration: service.engine.configuration)
         let why = try await line.send(.why(runbook: "write_down"))
         #expect(why.text.contains("asked for run \(binding.run)"), "\(why)")
         try await service.stop()
@@ -104,7 +104,7 @@ import Testing
         #expect(self.refusal(second)?.text == "'slow' has not ended: \(binding.run)")
         let third = try await self.ask(service, Self.slow, parameters, isAnyway: true)
         #expect(self.refusal(third) == nil)
-        let line = OperatorLine(configuration: service.engine.configuration)
+        let line = OperatorClient(configuration: service.engine.configuration)
         for run in try await service.engine.unfinished() {
             #expect(try await line.send(.cancel(run: run.id, because: "the test is over")).isDone)
         }
@@ -114,10 +114,10 @@ import Testing
     @Test func `an engine that watches nothing takes no runs`() async throws {
         let folder = try Service.folder()
         let engine = try Engine.open(try Service.configuration(folder))
-        let line = OperatorLine(configuration: engine.configuration)
+        let line = OperatorClient(configuration: engine.configuration)
         let plan = try PlanFixture.plan(Self.slow)
-        let order = HandOrder(plan: plan, parameters: [:], secrets: nil, source: "", isAnyway: false)
-        var news: [HandNews] = []
+        let order = ManualRunOrder(plan: plan, parameters: [:], secrets: nil, source: "", isAnyway: false)
+        var news: [RunProgress] = []
         let isThere = try await line.follow(.carryOut(order)) { item in
             news.append(item)
             return true

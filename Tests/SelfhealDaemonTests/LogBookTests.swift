@@ -31,7 +31,7 @@ import Testing
 
     @Test func `entries are written in their order, each once`() {
         let written = Written()
-        let book = LogBook { written.add($0) }
+        let book = LogBuffer { written.add($0) }
         for number in 1...1_000 {
             book.add(Self.entry(number))
         }
@@ -41,7 +41,7 @@ import Testing
 
     @Test func `words that are found later stand where they belong`() async throws {
         let written = Written()
-        let book = LogBook { written.add($0) }
+        let book = LogBuffer { written.add($0) }
         for number in stride(from: 1, to: 100, by: 2) {
             book.add { [Self.entry(number), Self.entry(number + 1)] }
             if number % 10 == 9 {
@@ -57,9 +57,9 @@ import Testing
     @Test func `whoever logs does not wait for a reader that has stopped, and what had no room is counted`() {
         let written = Written()
         let gate = DispatchSemaphore(value: 0)
-        var limits = LogBook.Limits()
+        var limits = LogBuffer.Limits()
         limits.backlog = 10
-        let book = LogBook(limits: limits) { entries in
+        let book = LogBuffer(limits: limits) { entries in
             gate.wait()
             written.add(entries)
         }
@@ -81,9 +81,9 @@ import Testing
     }
 
     @Test func `the newest entries are there for who asks later, and those that come for who follows`() async throws {
-        var limits = LogBook.Limits()
+        var limits = LogBuffer.Limits()
         limits.newest = 3
-        let book = LogBook(limits: limits) { _ in }
+        let book = LogBuffer(limits: limits) { _ in }
         for number in 1...5 {
             book.add(Self.entry(number))
         }
@@ -97,9 +97,9 @@ import Testing
     }
 
     @Test func `there is room for so many followers, and for another when one has gone`() async throws {
-        var limits = LogBook.Limits()
+        var limits = LogBuffer.Limits()
         limits.followers = 1
-        let book = LogBook(limits: limits) { _ in }
+        let book = LogBuffer(limits: limits) { _ in }
         var first = book.entries(last: 0, following: true)
         #expect(first != nil)
         #expect(book.entries(last: 0, following: true) == nil)

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import Foundation
+import Monitoring
 import Notifications
 import RunCore
 import RunJournal

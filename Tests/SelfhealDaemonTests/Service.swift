@@ -37,13 +37,13 @@ final class Service: Sendable {
     private let next: Next
 
     private final class Next: Sendable {
-        let value = Mutex<(state: Int, load: (@Sendable () throws -> (SelfhealConfiguration, [WatchDaemon.Runbook]))?)>(
+        let value = Mutex<(state: Int, load: (@Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook]))?)>(
             (0, nil)
         )
     }
 
     /// Has the daemon read this in place of its files.
-    func change(_ load: @escaping @Sendable () throws -> (SelfhealConfiguration, [WatchDaemon.Runbook])) {
+    func change(_ load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook])) {
         self.next.value.withLock { $0 = ($0.state + 1, load) }
     }
 
@@ -100,7 +100,7 @@ final class Service: Sendable {
         named name: String = "write_down",
         triggers: String? = nil,
         body: String? = nil
-    ) throws -> WatchDaemon.Runbook {
+    ) throws -> Daemon.Runbook {
         let alerts = """
               - alert: Down
                 parameters: { event: event_id }
@@ -132,7 +132,7 @@ final class Service: Sendable {
             \(body ?? writing)
             """
         let plan = try PlanFixture.plan(text)
-        return WatchDaemon.Runbook(plan: plan, parameters: ["event": .string("none")], source: text)
+        return Daemon.Runbook(plan: plan, parameters: ["event": .string("none")], source: text)
     }
 
     static func ledger(_ folder: String) -> [String] {
@@ -152,10 +152,10 @@ final class Service: Sendable {
         let next = Next()
         let names = Mutex(0)
         let life = UUID().uuidString.prefix(6).lowercased()
-        let daemon = WatchDaemon(
+        let daemon = Daemon(
             engine: engine,
             runbooks: [try Self.runbook(folder, triggers: triggers, body: body)],
-            surroundings: WatchDaemon.Surroundings(
+            surroundings: Daemon.Dependencies(
                 log: { entry in journal.lines.withLock { $0.append(entry) } },
                 observer: { _ in Silent() },
                 nextRun: {
@@ -165,7 +165,7 @@ final class Service: Sendable {
                     }
                     return RunID("\(life)-\(number)")
                 },
-                source: WatchDaemon.Source(
+                source: Daemon.Source(
                     loaded: "0",
                     state: { "\(next.value.withLock { $0.state })" },
                     load: {

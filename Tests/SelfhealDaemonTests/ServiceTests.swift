@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import Foundation
 import Glibc
+import Monitoring
 import Notifications
 import RunPlan
 import RunVocabulary
@@ -57,8 +57,8 @@ import Testing
     }
 
     @Test func `a runbook with a long line leaves room for the others`() {
-        let pulse = Pulse()
-        pulse.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (WatchSettings.alertLimit, ["loud"]) }
+        let pulse = DaemonHealth()
+        pulse.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
         #expect(!pulse.admit(["loud"]))
         #expect(pulse.admit(["quiet"]))
     }
@@ -269,14 +269,14 @@ import Testing
     }
 
     @Test func `texts are compared as a whole`() {
-        #expect(ServiceDesk.areSame("abc", "abc"))
+        #expect(HTTPRoutes.areSame("abc", "abc"))
         for other in ["", "ab", "abd", "abcd", "ABC"] {
-            #expect(!ServiceDesk.areSame("abc", other))
+            #expect(!HTTPRoutes.areSame("abc", other))
         }
     }
 
     @Test func `a watch that does nothing, or sees nothing come back, is not well`() {
-        var reading = Pulse.Reading()
+        var reading = DaemonHealth.Reading()
         reading.handled = Instant(milliseconds: 100_000)
         reading.looked = Instant(milliseconds: 100_000)
         func trouble(_ seconds: Int64, nodes: Int = 1) -> String? {
@@ -341,7 +341,7 @@ import Testing
             }
         }
         #expect(result == 0)
-        let manager = ServiceManager(
+        let manager = SystemdNotifier(
             environment: ["NOTIFY_SOCKET": path, "WATCHDOG_USEC": "30000000", "WATCHDOG_PID": "17"],
             process: 17
         )
@@ -350,7 +350,7 @@ import Testing
         var bytes = [UInt8](repeating: 0, count: 64)
         let count = recv(descriptor, &bytes, bytes.count, 0)
         #expect(String(decoding: bytes.prefix(max(0, count)), as: UTF8.self) == "READY=1")
-        #expect(!ServiceManager(environment: [:], process: 17).say("READY=1"))
-        #expect(ServiceManager(environment: ["WATCHDOG_USEC": "1", "WATCHDOG_PID": "4"], process: 17).watchdog == nil)
+        #expect(!SystemdNotifier(environment: [:], process: 17).say("READY=1"))
+        #expect(SystemdNotifier(environment: ["WATCHDOG_USEC": "1", "WATCHDOG_PID": "4"], process: 17).watchdog == nil)
     }
 }

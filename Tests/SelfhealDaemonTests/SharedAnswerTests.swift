@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -17,7 +17,7 @@ import Testing
     /// Counts what it is asked, and answers when it is told to.
     private final class Oracle: ProbeRunner {
         private struct State {
-            var asked: [ProbeOrder] = []
+            var asked: [ProbeRequest] = []
             var looks = 0
             var waiting: [CheckedContinuation<Void, Never>] = []
             var mayAnswer = true
@@ -25,7 +25,7 @@ import Testing
 
         private let state = Mutex(State())
 
-        var asked: [ProbeOrder] { self.state.withLock { $0.asked } }
+        var asked: [ProbeRequest] { self.state.withLock { $0.asked } }
         var looks: Int { self.state.withLock { $0.looks } }
 
         func beSilent() {
@@ -43,7 +43,7 @@ import Testing
             }
         }
 
-        func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+        func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
             await withCheckedContinuation { continuation in
                 let mayAnswer = self.state.withLock { state in
                     state.asked.append(order)
@@ -79,13 +79,13 @@ import Testing
     }
 
     private static func prober(_ oracle: Oracle, every interval: Milliseconds = .minutes(10)) -> SharingProber {
-        var settings = WatchSettings()
+        var settings = MonitorSettings()
         settings.every = interval
         return SharingProber(base: oracle, answers: SharedAnswers(), settings: settings)
     }
 
     private static func query(_ text: String) throws -> NodeMonitor {
-        let question = PrometheusQuestion(url: try Self.template("http://p:9090"), query: try Self.template(text))
+        let question = PrometheusProbeSpec(url: try Self.template("http://p:9090"), query: try Self.template(text))
         return NodeMonitor(name: "query", probe: .prometheus(question))
     }
 

@@ -80,7 +80,7 @@ import Testing
                 NodeMonitor(name: "socket", probe: .tcp(port: "broker")),
                 NodeMonitor(
                     name: "page",
-                    probe: .http(HTTPQuestion(url: nil, port: "broker", path: nil)),
+                    probe: .http(HTTPProbeSpec(url: nil, port: "broker", path: nil)),
                     every: .seconds(2),
                     timeout: .seconds(1)
                 ),

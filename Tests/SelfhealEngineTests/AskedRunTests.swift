@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunTestSupport
@@ -37,11 +37,11 @@ import Testing
             comment: "",
             speakingFor: nil
         )
-        return try await OperatorLine(configuration: fixture.configuration).send(vote)
+        return try await OperatorClient(configuration: fixture.configuration).send(vote)
     }
 
     private static func begin(_ run: RunID, _ engine: Engine) async -> Task<RunOutcome, any Error> {
-        let witness = Witness()
+        let witness = RecordingObserver()
         let driving = Task { try await engine.drive(run, observer: witness) }
         await witness.wait { if case .openGate = $0 { true } else { false } }
         return driving
@@ -56,7 +56,7 @@ import Testing
         }
         let slow = await Self.begin("slow", engine)
         try await engine.create(try Self.binding("quick", fixture, isAsked: false), source: "")
-        #expect(try await engine.drive("quick", observer: Witness()) == .succeeded)
+        #expect(try await engine.drive("quick", observer: RecordingObserver()) == .succeeded)
         #expect(try await engine.knownRuns(of: []).first { $0.run == "slow" }?.isAsked == true)
 
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
@@ -72,7 +72,7 @@ import Testing
         let refused = try await Self.approve("slow", fixture)
         #expect(!refused.isDone)
         #expect(refused.text.contains("the lock 'cluster' is still held by run holder"), "\(refused.text)")
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         #expect(try await line.send(.cancel(run: "holder", because: "enough")).isDone)
         #expect(try await holder.value == .cancelled)
         #expect(try await Self.approve("slow", fixture).isDone)
@@ -89,7 +89,7 @@ import Testing
         _ = driving
         #expect(try await Self.approve("slow", fixture).isDone)
         let second = try Engine.open(fixture.configuration)
-        #expect(try await second.drive("slow", observer: Witness()) == .succeeded)
+        #expect(try await second.drive("slow", observer: RecordingObserver()) == .succeeded)
         await second.close()
     }
 }

@@ -34,7 +34,7 @@ import Testing
         in fixture: Fixture,
         when isThere: @escaping @Sendable (RunEffect) -> Bool,
         and started: () -> Bool = { true }
-    ) async throws -> (outcome: RunOutcome, witness: Witness) {
+    ) async throws -> (outcome: RunOutcome, witness: RecordingObserver) {
         let engine = try Engine.open(fixture.configuration)
         let binding = RunBinding(
             run: "run-1",
@@ -44,7 +44,7 @@ import Testing
             requestedBy: "requester"
         )
         try await engine.create(binding, source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         let driving = Task { try await engine.drive("run-1", observer: witness) }
         await witness.wait(for: isThere)
         let end = ContinuousClock.now + .seconds(90)
@@ -52,7 +52,7 @@ import Testing
             try #require(ContinuousClock.now < end)
             try await Task.sleep(for: .milliseconds(5))
         }
-        let answer = try await OperatorLine(configuration: fixture.configuration).send(
+        let answer = try await OperatorClient(configuration: fixture.configuration).send(
             .cancel(run: "run-1", because: "wrong")
         )
         #expect(answer.isDone)

@@ -62,7 +62,7 @@ import Testing
         let first = try load(["PW": "hunter2-old", "PORT": "\(server.port)"])
         let binding = RunBinding(
             run: "run-1",
-            plan: SettledPlan(try PlanFixture.plan(Self.runbook), by: first).plan,
+            plan: ResolvedPlan(try PlanFixture.plan(Self.runbook), by: first).plan,
             parameters: ["note": .string(note(first))],
             inventory: first.inventory,
             requestedBy: "you"
@@ -71,7 +71,7 @@ import Testing
         try await creator.create(binding, source: Self.runbook)
         await creator.close()
         let engine = try Engine.open(try load(["PW": "hunter2-new", "PORT": "1"]))
-        _ = try await engine.drive("run-1", observer: Witness())
+        _ = try await engine.drive("run-1", observer: RecordingObserver())
         await engine.close()
         let files = ["selfheal.db", "selfheal.db-wal"].compactMap {
             FileManager.default.contents(atPath: "\(fixture.folder)/\($0)")

@@ -40,10 +40,10 @@ import Testing
         let engine = try Engine.open(fixture.configuration)
         try await engine.create(try self.binding(Fixture.here, fixture), source: "")
         #expect(try await engine.unfinished().map(\.id) == ["run-1"])
-        let witness = Witness()
+        let witness = RecordingObserver()
         #expect(try await engine.drive("run-1", observer: witness) == .succeeded)
         #expect(try await engine.unfinished().isEmpty)
-        let again = Witness()
+        let again = RecordingObserver()
         #expect(try await engine.drive("run-1", observer: again) == .succeeded)
         #expect(again.events.isEmpty)
         await engine.close()
@@ -54,7 +54,7 @@ import Testing
         let engine = try Engine.open(fixture.configuration)
         try await engine.create(try self.binding(Fixture.here, fixture), source: "")
         await engine.close()
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         let error = await #expect(throws: EngineError.self) {
             _ = try await line.send(.cancel(run: "run-1", because: ""))
         }
@@ -64,10 +64,10 @@ import Testing
     @Test func `an operator's word reaches the engine through the socket, and the idle store without one`() async throws
     {
         let fixture = Fixture()
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         let first = try Engine.open(fixture.configuration)
         try await first.create(try self.binding(Fixture.gate, fixture), source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         let driving = Task { try await first.drive("run-1", observer: witness) }
         await witness.wait { if case .openGate = $0 { true } else { false } }
         let vote = OperatorRequest.vote(
@@ -95,7 +95,7 @@ import Testing
         let first = try Engine.open(fixture.configuration)
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
         try await first.create(try self.binding(holding, fixture, run: "holder"), source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         let driving = Task { try? await first.drive("holder", observer: witness) }
         await witness.wait { if case .openGate = $0 { true } else { false } }
         await first.close()
@@ -108,10 +108,10 @@ import Testing
         await store.close()
 
         let second = try Engine.open(fixture.configuration)
-        await #expect(throws: ReplayError.self) { try await second.drive("holder", observer: Witness()) }
+        await #expect(throws: ReplayError.self) { try await second.drive("holder", observer: RecordingObserver()) }
         let wanting = Fixture.here.replacing("steps:", with: "locks: [cluster]\nsteps:")
         try await second.create(try self.binding(wanting, fixture, run: "other"), source: "")
-        #expect(try await second.drive("other", observer: Witness()) == .succeeded)
+        #expect(try await second.drive("other", observer: RecordingObserver()) == .succeeded)
         await second.close()
     }
 
@@ -122,9 +122,9 @@ import Testing
         var poor = try self.binding(text, fixture, run: "poor")
         poor.secrets = ["token": .environment("SELFHEAL_HAS_NO_SUCH_VARIABLE")]
         try await engine.create(poor, source: "")
-        await #expect(throws: EngineError.self) { try await engine.drive("poor", observer: Witness()) }
+        await #expect(throws: EngineError.self) { try await engine.drive("poor", observer: RecordingObserver()) }
         try await engine.create(try self.binding(text, fixture, run: "other"), source: "")
-        #expect(try await engine.drive("other", observer: Witness()) == .succeeded)
+        #expect(try await engine.drive("other", observer: RecordingObserver()) == .succeeded)
         await engine.close()
     }
 
@@ -137,24 +137,24 @@ import Testing
             Fixture.here.replacing("steps:", with: "locks: [{ name: cluster, wait: \(wait) }]\nsteps:")
         }
         try await engine.create(try self.binding(holding, fixture, run: "holder"), source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         let first = Task { try await engine.drive("holder", observer: witness) }
         await witness.wait { if case .openGate = $0 { true } else { false } }
 
         try await engine.create(try self.binding(wanting("0s"), fixture, run: "hasty"), source: "")
-        let refused = Witness()
+        let refused = RecordingObserver()
         #expect(try await engine.drive("hasty", observer: refused) == .failed)
         #expect(refused.events.map(\.record.kind) == ["run.refused"])
         let reason = refused.effects.compactMap { if case .finish(_, let reason) = $0 { reason } else { nil } }
         #expect(reason.first?.hasPrefix("the lock 'cluster' is still held by run holder") == true)
 
         try await engine.create(try self.binding(wanting("5m"), fixture, run: "patient"), source: "")
-        let waiting = Task { try await engine.drive("patient", observer: Witness()) }
+        let waiting = Task { try await engine.drive("patient", observer: RecordingObserver()) }
         let states = { try await engine.unfinished().map { "\($0.id) \($0.state)" } }
         while try await !states().contains("patient waiting_for_lock") {
             try await Task.sleep(for: .milliseconds(10))
         }
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         #expect(try await line.send(.cancel(run: "holder", because: "enough")).isDone)
         #expect(try await first.value == .cancelled)
         #expect(try await waiting.value == .succeeded)
@@ -167,20 +167,20 @@ import Testing
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
         let wanting = Fixture.here.replacing("steps:", with: "locks: [cluster]\nsteps:")
         try await first.create(try self.binding(holding, fixture, run: "holder"), source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         let driving = Task { try? await first.drive("holder", observer: witness) }
         await witness.wait { if case .openGate = $0 { true } else { false } }
         await first.close()
         let second = try Engine.open(fixture.configuration)
         try await second.create(try self.binding(wanting, fixture, run: "one"), source: "")
-        #expect(try await second.drive("one", observer: Witness()) == .failed)
+        #expect(try await second.drive("one", observer: RecordingObserver()) == .failed)
         await second.close()
         _ = driving
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         #expect(try await line.send(.cancel(run: "holder", because: "enough")).isDone)
         let third = try Engine.open(fixture.configuration)
         try await third.create(try self.binding(wanting, fixture, run: "two"), source: "")
-        #expect(try await third.drive("two", observer: Witness()) == .succeeded)
+        #expect(try await third.drive("two", observer: RecordingObserver()) == .succeeded)
         await third.close()
     }
 
@@ -197,26 +197,26 @@ import Testing
         let engine = try Engine.open(fixture.configuration)
         try await engine.create(binding, source: "")
         let error = await #expect(throws: EngineError.self) {
-            _ = try await engine.drive("run-1", observer: Witness())
+            _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
         #expect(error?.message.contains("'token': \(path) cannot be read") == true)
         // A pipe that nobody writes to must hold up nobody.
         #expect(mkfifo(path, 0o600) == 0)
         let pipe = await #expect(throws: EngineError.self) {
-            _ = try await engine.drive("run-1", observer: Witness())
+            _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
         #expect(pipe?.message.contains("\(path) is no file") == true)
         unlink(path)
         try Data("sesame\n".utf8).write(to: URL(filePath: path))
         defer { try? FileManager.default.removeItem(atPath: path) }
-        #expect(try await engine.drive("run-1", observer: Witness()) == .succeeded)
+        #expect(try await engine.drive("run-1", observer: RecordingObserver()) == .succeeded)
         await engine.close()
     }
 
     @Test func `an unknown run is refused by name`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         let answer = try? await line.send(.cancel(run: "nope", because: ""))
         #expect(answer?.isDone != true)
         await engine.close()

@@ -39,14 +39,19 @@ import Testing
             "broker_disk_full", quorumRunbook,
         ] {
             var binding = try PlanFixture.binding(try Self.text("runbooks/\(name).yaml"))
-            let settled = SettledPlan(binding.plan, by: configuration)
+            let settled = ResolvedPlan(binding.plan, by: configuration)
             #expect(settled.diagnostics == [], "\(name)")
             binding.plan = settled.plan
             binding.inventory = configuration.inventory
             for parameter in binding.plan.parameters {
                 binding.parameters[parameter.name] = parameter.defaultValue ?? .string("kafka1.example.com")
             }
-            let fit = PlanFit(PlanPreview(of: binding), of: binding, people: configuration.people, channels: ["oncall"])
+            let fit = Preflight(
+                PlanPreview(of: binding),
+                of: binding,
+                people: configuration.people,
+                channels: ["oncall"]
+            )
             #expect(fit.misfits.map(\.message) == [], "\(name)")
         }
     }

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import Foundation
+import Monitoring
 import RunCore
 import RunJournal
 import RunPlan
@@ -67,7 +67,7 @@ import Testing
         let fixture = Fixture()
         try await self.leave(in: fixture)
         #expect(try await self.state(in: fixture) == "ended_in_doubt cancelled")
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         let wrong = try await line.send(self.settle("other"))
         #expect(wrong == .refused("'other' of run run-1 is not in doubt: in doubt is 'act'"))
         let settled = try await line.send(self.settle())
@@ -87,20 +87,20 @@ import Testing
         #expect(left.map(\.run) == ["run-1"])
         #expect(try await engine.leftInDoubt(by: "another").isEmpty)
         try await engine.create(try self.binding(fixture, run: "run-2"), source: "")
-        let witness = Witness()
+        let witness = RecordingObserver()
         #expect(try await engine.drive("run-2", observer: witness) == .failed)
         #expect(witness.events.map(\.record.kind) == ["run.refused"])
         let reason = witness.effects.compactMap { if case .finish(_, let reason) = $0 { reason } else { nil } }.first
         #expect(reason?.contains("selfheal settle run-1 act --happened (or --not-happened)") == true, "\(reason ?? "")")
 
         try await engine.create(try self.binding(fixture, run: "run-3"), source: "")
-        let knowing = try await engine.drive("run-3", observer: Witness(), despiteDoubt: true)
+        let knowing = try await engine.drive("run-3", observer: RecordingObserver(), despiteDoubt: true)
         #expect(knowing == .succeeded)
 
-        let line = OperatorLine(configuration: fixture.configuration)
+        let line = OperatorClient(configuration: fixture.configuration)
         let settled = Mutex<[RunID]>([])
         engine.attach(
-            AttachedWatch(
+            AttachedDaemon(
                 explain: { _ in nil },
                 admit: { _ in nil },
                 blindness: { nil },
@@ -115,7 +115,7 @@ import Testing
         #expect(try await line.send(self.settle()).isDone, "the engine is at work and takes the word")
         #expect(settled.withLock { $0 } == ["run-1"], "what waits for that goes on")
         try await engine.create(try self.binding(fixture, run: "run-4"), source: "")
-        #expect(try await engine.drive("run-4", observer: Witness()) == .succeeded)
+        #expect(try await engine.drive("run-4", observer: RecordingObserver()) == .succeeded)
         await engine.close()
     }
 }

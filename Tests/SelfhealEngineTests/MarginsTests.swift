@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -14,12 +14,12 @@ import Testing
 /// No act of ours takes away a quorum, whatever a runbook says.
 @Suite struct MarginsTests {
     /// Members that answer as they are told.
-    private struct Eyes: ProbeRunner {
+    private struct ProbeSources: ProbeRunner {
         let serving: [NodeName: Bool]
         /// What they say when they are asked themselves.
         var own: [NodeName: Bool] = [:]
 
-        func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+        func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
             self.own.map { ProbeReport(target: $0, facts: ["answered": .bool(true), "serving": .bool($1)]) }
         }
 
@@ -41,7 +41,7 @@ import Testing
         }
 
         func run(
-            _ act: Act,
+            _ act: Action,
             on node: Node?,
             onOutput: @escaping @Sendable (CommandOutput) -> Void
         ) async -> CommandReport {
@@ -54,7 +54,7 @@ import Testing
             return CommandReport(.exited(status: 0))
         }
 
-        func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+        func inquire(_ act: Action, on node: Node?) async -> CommandReport {
             CommandReport(.exited(status: 0))
         }
 
@@ -62,13 +62,13 @@ import Testing
     }
 
     private struct Server: RequestRunner {
-        func send(_ act: Act) async -> CommandReport { CommandReport(.exited(status: 200)) }
-        func inquire(_ act: Act) async -> CommandReport { await self.send(act) }
+        func send(_ act: Action) async -> CommandReport { CommandReport(.exited(status: 200)) }
+        func inquire(_ act: Action) async -> CommandReport { await self.send(act) }
         func stop(_ effect: EffectID) async -> Bool { false }
     }
 
     private static func guardRails(
-        _ eyes: Eyes,
+        _ eyes: ProbeSources,
         _ inventory: Inventory,
         kept: Int? = nil,
         threshold: Int? = nil,
@@ -88,7 +88,7 @@ import Testing
         return Inventory(clusterName: "c", clusterID: "", nodes: nodes, services: [])
     }
 
-    private static func act(_ effect: String, on inventory: Inventory) throws -> Act {
+    private static func act(_ effect: String, on inventory: Inventory) throws -> Action {
         let plan = try PlanFixture.plan(
             """
             runbook: one
@@ -121,7 +121,7 @@ import Testing
         in inventory: Inventory,
         threshold: Int?
     ) async throws -> CommandReport.Ending {
-        let margins = try Self.guardRails(Eyes(serving: serving), inventory, threshold: threshold)
+        let margins = try Self.guardRails(ProbeSources(serving: serving), inventory, threshold: threshold)
         let commands = GuardedCommands(base: Hand(), guardRails: margins)
         return await commands.run(try Self.act(effect, on: inventory), on: inventory["zk1"]) { _ in }.ending
     }
@@ -143,7 +143,7 @@ import Testing
     @Test(arguments: [("changes", false), ("starts", true)])
     func `one that was just stopped counts as gone until it is started`(between: String, isSent: Bool) async throws {
         let inventory = Self.members(3, role: "zookeeper")
-        let eyes = Eyes(serving: ["zk1": true, "zk2": true, "zk3": true])
+        let eyes = ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true])
         let margins = try Self.guardRails(eyes, inventory)
         var ending = Self.done
         for (effect, node) in [("stops", "zk1"), (between, "zk1"), ("stops", "zk2")] as [(String, NodeName)] {
@@ -177,7 +177,7 @@ import Testing
         let hand = Hand(isSlow: true)
         let commands = GuardedCommands(
             base: hand,
-            guardRails: try Self.guardRails(Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]), inventory)
+            guardRails: try Self.guardRails(ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true]), inventory)
         )
         let act = try Self.act("restarts", on: inventory)
         async let first = commands.run(act, on: inventory["zk1"]) { _ in }
@@ -242,7 +242,7 @@ import Testing
         let commands = GuardedCommands(
             base: Hand(),
             guardRails: try Self.guardRails(
-                Eyes(serving: ["zk1": true, "zk2": true, "zk3": true]),
+                ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true]),
                 inventory,
                 threshold: 40
             )
@@ -274,7 +274,7 @@ import Testing
         let inventory = Self.brokers()
         let commands = GuardedCommands(
             base: Hand(),
-            guardRails: try Self.guardRails(Eyes(serving: [:]), inventory, kept: kept)
+            guardRails: try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: kept)
         )
         let ending = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }.ending
         #expect((ending == Self.done) == isSent)
@@ -286,8 +286,8 @@ import Testing
     @Test func `of two brokers at once the second waits for another time`() async throws {
         let inventory = Self.brokers()
         let ledger = SharedLedger()
-        let first = try Self.guardRails(Eyes(serving: [:]), inventory, kept: 0, ledger: ledger)
-        let second = try Self.guardRails(Eyes(serving: [:]), inventory, kept: 0, ledger: ledger)
+        let first = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, ledger: ledger)
+        let second = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, ledger: ledger)
         let act = try Self.act("restarts", on: inventory)
         let report = await first.send(act.sent(to: "zk2")) {
             #expect(await second.send(act) { CommandReport(Self.done) }.wasNeverSent)
@@ -300,7 +300,7 @@ import Testing
     @Test(arguments: [["zk1": false, "zk2": false, "zk3": true], ["zk1": true, "zk2": true, "zk3": true]])
     func `what members say counts for more than what their monitors do`(seen: [NodeName: Bool]) async throws {
         let inventory = Self.members(3)
-        let eyes = Eyes(serving: seen, own: ["zk1": true, "zk2": false, "zk3": true])
+        let eyes = ProbeSources(serving: seen, own: ["zk1": true, "zk2": false, "zk3": true])
         let margins = try Self.guardRails(eyes, inventory)
         let report = await margins.send(try Self.act("stops", on: inventory)) { CommandReport(Self.done) }
         #expect(report.wasNeverSent)
@@ -313,7 +313,7 @@ import Testing
         var act = try Self.act("stops", on: inventory)
         act.target = nil
         act.command = .request(.init(method: "POST", url: "http://zk1:80/stop", headers: [], body: nil, expected: []))
-        let eyes = Eyes(serving: ["zk1": true, "zk2": true])
+        let eyes = ProbeSources(serving: ["zk1": true, "zk2": true])
         let margins = try Self.guardRails(eyes, inventory)
         #expect(await margins.send(act) { CommandReport(Self.done) }.wasNeverSent)
         // To ask after it is to send it.
@@ -322,8 +322,8 @@ import Testing
     }
 }
 
-extension Act {
-    fileprivate func sent(to node: NodeName) -> Act {
+extension Action {
+    fileprivate func sent(to node: NodeName) -> Action {
         var act = self
         act.target = node
         return act

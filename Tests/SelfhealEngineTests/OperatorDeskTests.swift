@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test func `two people open the gate, and each is told where it stands`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let first = try await desk.answer(self.vote(), from: "ada-user", about: run)
         #expect(first == .done("ada approved 'allow': 1 of 2"))
@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test func `a vote may leave out the only open step, and quote the beginning of the digest`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let gate = try #require(try await run.machine().openGates.first?.gate)
         let question = try await desk.answer(.question(run: "run-1", step: nil), from: "ada-user", about: run)
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test func `one denial closes the gate`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let answer = try await desk.answer(self.vote("allow", .denied), from: "ada-user", about: run)
         #expect(answer == .done("ada denied 'allow'"))
@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test func `an approval that comes after the deadline is not called one`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate(startedAgo: .minutes(16))
         let answer = try await desk.answer(self.vote(), from: "ada-user", about: run)
         #expect(answer == .refused("too late: 0 of 2 approvals when the time was up"))
@@ -72,7 +72,7 @@ import Testing
     }
 
     @Test func `strangers, guests and those who speak for others are refused, each with the reason`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let stranger = try await desk.answer(self.vote(), from: "mallory", about: run)
         #expect(!stranger.isDone && stranger.text.contains("'mallory' is nobody in the configuration"))
@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test func `on the practice cluster somebody may speak for others, who must exist`() async throws {
-        let desk = OperatorDesk(configuration: Fixture(speakingForOthers: true).configuration)
+        let desk = OperatorService(configuration: Fixture(speakingForOthers: true).configuration)
         let run = try self.atGate()
         let known = try await desk.answer(self.vote(as: "lin"), from: "ada-user", about: run)
         #expect(known == .done("lin approved 'allow': 1 of 2"))
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test func `a cancel says what is in flight, and an ended run is said to have ended`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let cancel = OperatorRequest.cancel(run: "run-1", because: "enough")
         let first = try await desk.answer(cancel, from: "ada-user", about: run)
@@ -112,7 +112,7 @@ import Testing
     }
 
     @Test func `nothing can be settled that is not in doubt`() async throws {
-        let desk = OperatorDesk(configuration: Fixture().configuration)
+        let desk = OperatorService(configuration: Fixture().configuration)
         let settle = OperatorRequest.settle(run: "run-1", step: "act", target: nil, happened: true, because: "I looked")
         let answer = try await desk.answer(settle, from: "ada-user", about: try self.atGate())
         #expect(answer == .refused("'act' of run run-1 is not in doubt: nothing of it is"))

@@ -22,7 +22,7 @@ import Testing
         by requester: PersonName = "nobody",
         isReachable: Bool = true,
         parameters: [String: Fact] = [:]
-    ) throws -> [Misfit] {
+    ) throws -> [PreflightProblem] {
         let text = """
             runbook: test
             title: A test
@@ -48,7 +48,7 @@ import Testing
             }
         }
         let preview = PlanPreview(of: binding)
-        return PlanFit(preview, of: binding, people: Self.people, channels: ["oncall"]).misfits
+        return Preflight(preview, of: binding, people: Self.people, channels: ["oncall"]).misfits
     }
 
     private func gate(_ rest: String) -> String {

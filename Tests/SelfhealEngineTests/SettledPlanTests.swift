@@ -25,13 +25,13 @@ import Testing
 
         """
 
-    private func settled(_ rest: String) throws -> (SettledPlan, MarkedSource, RunBinding) {
+    private func settled(_ rest: String) throws -> (ResolvedPlan, MarkedSource, RunBinding) {
         let source = MarkedSource(path: "selfheal.yaml", "cluster: { nodes: [{ host: a }] }\n\(rest)\n")
         let document = YAMLDocument.parse(source.file, features: .configuration)
         let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: "/etc")
         let configuration = try #require(loaded.configuration, "\(loaded.diagnostics)")
         var binding = try PlanFixture.binding(Self.text)
-        let plan = SettledPlan(binding.plan, by: configuration)
+        let plan = ResolvedPlan(binding.plan, by: configuration)
         binding.plan = plan.plan
         binding.inventory = configuration.inventory
         return (plan, source, binding)
@@ -79,7 +79,7 @@ import Testing
 
     @Test func `a cluster that is not there does not fit`() throws {
         let misfits = { (binding: RunBinding) in
-            PlanFit(PlanPreview(of: binding), of: binding, people: [], channels: []).misfits
+            Preflight(PlanPreview(of: binding), of: binding, people: [], channels: []).misfits
         }
         let without = misfits(try self.settled("clusters: { west: { id: a } }").2)
         #expect(without.map(\.message) == ["the configuration has no cluster 'mirror'"])

@@ -30,7 +30,7 @@ import Testing
         let server = try await self.listen(in: fixture, until: stuck)
         let told = Mutex<[String]>([])
         // It answers only once its silence was spoken of.
-        let line = OperatorLine(
+        let line = OperatorClient(
             configuration: fixture.configuration,
             patience: .seconds(300),
             notice: .milliseconds(1)
@@ -48,7 +48,7 @@ import Testing
         let fixture = Fixture()
         let (stuck, letGo) = AsyncStream.makeStream(of: Void.self)
         let server = try await self.listen(in: fixture, until: stuck)
-        let line = OperatorLine(
+        let line = OperatorClient(
             configuration: fixture.configuration,
             patience: .milliseconds(50),
             notice: .seconds(300)

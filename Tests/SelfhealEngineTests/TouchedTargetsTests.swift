@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -45,7 +45,7 @@ import Testing
         let sent = AsyncStream<NodeName>.makeStream()
 
         func run(
-            _ act: Act,
+            _ act: Action,
             on node: Node?,
             onOutput: @escaping @Sendable (CommandOutput) -> Void
         ) async -> CommandReport {
@@ -53,7 +53,7 @@ import Testing
             return CommandReport(.exited(status: 0))
         }
 
-        func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+        func inquire(_ act: Action, on node: Node?) async -> CommandReport {
             CommandReport(.exited(status: 0))
         }
 
@@ -61,12 +61,12 @@ import Testing
     }
 
     private struct NoProbes: ProbeRunner {
-        func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] { [] }
+        func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] { [] }
         func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] { [] }
     }
 
     private static func guardRails(
-        _ limits: @escaping @autoclosure @Sendable () -> TouchLimits,
+        _ limits: @escaping @autoclosure @Sendable () -> BlastRadiusLimits,
         for binding: RunBinding,
         after changes: [BegunChange] = [],
         ledger: SharedLedger = SharedLedger(),
@@ -81,7 +81,7 @@ import Testing
         )
     }
 
-    private static func firstAct() throws -> Act {
+    private static func firstAct() throws -> Action {
         var machine = RunMachine(binding: try Self.binding())
         let effects = try machine.handle(.started(at: Instant(milliseconds: 1_000)))
         return try #require(effects.compactMap { if case .act(let act) = $0 { act } else { nil } }.first)
@@ -102,7 +102,7 @@ import Testing
     /// Drives the run by hand, sending through the limits; returns what was sent and the events.
     private func drive(
         _ binding: RunBinding,
-        _ limits: TouchLimits,
+        _ limits: BlastRadiusLimits,
         stoppingAfter count: Int = .max,
         ledger: SharedLedger = SharedLedger(),
         at now: Instant = Instant(milliseconds: 1_000)
@@ -135,28 +135,32 @@ import Testing
     }
 
     @Test func `a run changes as many targets as it may, and is told why it may not change the next`() async throws {
-        let driven = try await self.drive(try Self.binding(), TouchLimits(perRun: 2))
+        let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perRun: 2))
         #expect(driven.sent == ["n1", "n2"])
         #expect(driven.refused == ["this run has changed 2 targets already, and 2 are the most for one run"])
     }
 
     @Test func `of one failure domain it changes fewer`() async throws {
-        let driven = try await self.drive(try Self.binding(), TouchLimits(perDomain: 1))
+        let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perDomain: 1))
         #expect(driven.sent == ["n1"])
         let reason = "this run has changed 1 target of north/a already, and 1 are the most for one failure domain"
         #expect(driven.refused == [reason])
     }
 
     @Test func `what only reads is not counted, and without a limit nothing is refused`() async throws {
-        #expect(try await self.drive(try Self.binding("reads"), TouchLimits(perRun: 1)).sent.count == 4)
-        #expect(try await self.drive(try Self.binding(), TouchLimits()).sent.count == 4)
+        #expect(try await self.drive(try Self.binding("reads"), BlastRadiusLimits(perRun: 1)).sent.count == 4)
+        #expect(try await self.drive(try Self.binding(), BlastRadiusLimits()).sent.count == 4)
     }
 
     @Test func `a run that is taken up again has changed what it had changed`() async throws {
         let binding = try Self.binding()
-        let driven = try await self.drive(binding, TouchLimits(perRun: 3), stoppingAfter: 2)
+        let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 3), stoppingAfter: 2)
         #expect(driven.sent == ["n1", "n2"])
-        let touched = Self.guardRails(TouchLimits(perRun: 3), for: binding, after: binding.changes(in: driven.events))
+        let touched = Self.guardRails(
+            BlastRadiusLimits(perRun: 3),
+            for: binding,
+            after: binding.changes(in: driven.events)
+        )
         #expect(try await self.refusal(by: touched, of: "n1") == nil)
         #expect(try await self.refusal(by: touched, of: "n3") == nil)
         #expect(
@@ -168,7 +172,7 @@ import Testing
 
     @Test func `a limit that is changed holds for a run that is under way`() async throws {
         let most = Atomic(1)
-        let touched = Self.guardRails(TouchLimits(perRun: most.load(ordering: .relaxed)), for: try Self.binding())
+        let touched = Self.guardRails(BlastRadiusLimits(perRun: most.load(ordering: .relaxed)), for: try Self.binding())
         #expect(try await self.refusal(by: touched, of: "n1") == nil)
         #expect(try await self.refusal(by: touched, of: "n2") != nil)
         most.store(2, ordering: .relaxed)
@@ -177,7 +181,7 @@ import Testing
     }
 
     @Test func `what was not sent has changed nothing`() async throws {
-        let limits = TouchLimits(perRun: 1, together: TogetherLimits(targets: 1))
+        let limits = BlastRadiusLimits(perRun: 1, together: SharedBlastRadiusLimits(targets: 1))
         let touched = Self.guardRails(limits, for: try Self.binding())
         #expect(try await self.refusal(by: touched, of: "n1", ending: .notSent(reason: "no route")) == "no route")
         #expect(try await self.refusal(by: touched, of: "n2") == nil)
@@ -226,7 +230,7 @@ import Testing
         var binding = try Self.binding()
         binding.plan = plan
         let now = Instant(milliseconds: 1_000)
-        let touched = Self.guardRails(TouchLimits(perRun: 2), for: binding)
+        let touched = Self.guardRails(BlastRadiusLimits(perRun: 2), for: binding)
         let requests = GuardedRequests(base: Answerer(), guardRails: touched)
         var machine = RunMachine(binding: binding)
         var events: [RunEvent] = [.started(at: now)]
@@ -252,11 +256,11 @@ import Testing
     }
 
     private struct Answerer: RequestRunner {
-        func send(_ act: Act) async -> CommandReport {
+        func send(_ act: Action) async -> CommandReport {
             CommandReport(.exited(status: 200))
         }
 
-        func inquire(_ act: Act) async -> CommandReport {
+        func inquire(_ act: Action) async -> CommandReport {
             CommandReport(.exited(status: 200))
         }
 
@@ -267,7 +271,7 @@ import Testing
 
     // MARK: All runs together
 
-    private static let two = TouchLimits(together: TogetherLimits(targets: 2, window: .minutes(10)))
+    private static let two = BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 2, window: .minutes(10)))
 
     @Test func `all runs together change as many targets as they may, and later again`() async throws {
         let ledger = SharedLedger()
@@ -286,7 +290,7 @@ import Testing
 
     @Test func `what an earlier engine changed counts, and what was never sent does not`() async throws {
         let binding = try Self.binding()
-        let driven = try await self.drive(binding, TouchLimits(perRun: 1))
+        let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 1))
         #expect(driven.sent == ["n1"])
         #expect(driven.refused.count == 1)
         let touches = binding.changes(in: driven.events).lastChanges(in: binding.inventory)
@@ -294,7 +298,7 @@ import Testing
     }
 
     @Test func `of one failure domain all runs together change fewer`() async throws {
-        let limits = TouchLimits(together: TogetherLimits(perDomain: 1, window: .minutes(10)))
+        let limits = BlastRadiusLimits(together: SharedBlastRadiusLimits(perDomain: 1, window: .minutes(10)))
         let driven = try await self.drive(try Self.binding(), limits)
         #expect(driven.sent == ["n1"])
         #expect(driven.refused.first?.contains("changed 1 target of north/a within 10m, and 1 are the most") == true)

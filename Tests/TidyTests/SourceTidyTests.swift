@@ -10,7 +10,7 @@ import Testing
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
         "RunbookCompiler", "RunCore",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
-        "RunReplay", "RunSimulator", "RunbookTesting", "ClusterWatch", "RunPorts",
+        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts",
     ]
 
     @Test(arguments: pure)

@@ -124,7 +124,7 @@ package final class CurlTransfer: Sendable {
         var mail = mail
         mail.isLoginOnly = true
         let answer = try await self.finishMail(Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout))
-        return answer.dialogue.replies.contains { $0.code == MailDialogue.authenticated }
+        return answer.dialogue.replies.contains { $0.code == SMTPTranscript.authenticated }
     }
 
     /// Opens the connection of a request, including TLS and a tunnel through its proxy, and sends nothing to the server.

@@ -34,7 +34,7 @@ internal import CLibcurl
         var bodyLimit = 0
         /// Whether a body over the limit ends the transfer successfully, with its first bytes.
         var truncatesBody = false
-        var dialogue = MailDialogue()
+        var dialogue = SMTPTranscript()
         /// The version of TLS that the two sides agreed on.
         var agreedProtocol: String?
         /// Which limit was exceeded, if one was; libcurl itself only knows that a callback said no.

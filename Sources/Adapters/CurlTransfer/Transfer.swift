@@ -8,7 +8,7 @@ struct Answer: Sendable {
     var status: Int
     var headers: [HTTPHeader] = []
     var body: [UInt8] = []
-    var dialogue = MailDialogue()
+    var dialogue = SMTPTranscript()
     var handshake: TLSHandshake.End?
 }
 

@@ -11,14 +11,14 @@ internal import Synchronization
 /// its lock, because waking the thread and destroying the handle must not overlap.
 final class TransferDriver: Sendable {
     /// What other threads want the loop to do.
-    struct Errands {
+    struct PendingWork {
         var arrivals: [Transfer] = []
         var departures: [Transfer] = []
         var isStopping = false
     }
 
     @safe private struct Inbox {
-        var errands = Errands()
+        var errands = PendingWork()
         /// Whether the thread was told already; one wake-up is enough for any number of errands.
         var isWoken = false
         /// The multi handle, until the thread is done with it.
@@ -84,7 +84,7 @@ final class TransferDriver: Sendable {
     }
 
     /// Empties the inbox; for the loop alone.
-    func collect() -> Errands {
+    func collect() -> PendingWork {
         self.inbox.withLock { inbox in
             let errands = inbox.errands
             inbox.errands.arrivals = []

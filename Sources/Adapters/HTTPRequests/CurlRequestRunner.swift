@@ -35,11 +35,11 @@ package final class CurlRequestRunner: RequestRunner {
         self.secrets = secrets
     }
 
-    package func send(_ act: Act) async -> CommandReport {
+    package func send(_ act: Action) async -> CommandReport {
         await self.perform(act, isRepeated: false)
     }
 
-    package func inquire(_ act: Act) async -> CommandReport {
+    package func inquire(_ act: Action) async -> CommandReport {
         switch act.repeating {
         case .never:
             return CommandReport(
@@ -59,7 +59,7 @@ package final class CurlRequestRunner: RequestRunner {
     }
 
     /// What was sent in an earlier life already (*repeated*) is not made unsent by a failure to send it now.
-    private func perform(_ act: Act, isRepeated: Bool) async -> CommandReport {
+    private func perform(_ act: Action, isRepeated: Bool) async -> CommandReport {
         guard case .request(let request) = act.command else {
             return CommandReport(.notSent(reason: "it is no request"))
         }
@@ -93,10 +93,10 @@ package final class CurlRequestRunner: RequestRunner {
             state.underWay[act.effect] = nil
             return state.stopped.remove(act.effect) != nil
         }
-        return SecretBook(masking: used).mask(wasStopped ? Self.stopped(report) : report)
+        return RunSecrets(masking: used).mask(wasStopped ? Self.stopped(report) : report)
     }
 
-    private static func http(_ request: Act.Request, of act: Act) -> HTTPRequest {
+    private static func http(_ request: Action.Request, of act: Action) -> HTTPRequest {
         var headers = request.headers.map { HTTPHeader($0.name, $0.value) }
         if act.repeating == .guarded {
             headers.append(HTTPHeader(self.keyHeader, act.effect.text))
@@ -120,7 +120,7 @@ package final class CurlRequestRunner: RequestRunner {
         )
     }
 
-    private static func report(_ error: TransferError, of act: Act, isRepeated: Bool) -> CommandReport {
+    private static func report(_ error: TransferError, of act: Action, isRepeated: Bool) -> CommandReport {
         // Where sending it again does no harm, nobody has to find out whether it arrived.
         guard act.effectClass.changesTheWorld, act.repeating != .safe else {
             if error.code == .timedOut {

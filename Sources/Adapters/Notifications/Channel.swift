@@ -89,11 +89,11 @@ extension ChannelFailure {
 
     /// The beginning of the answer, since receivers say in it what they dislike.
     private static func words(of response: HTTPResponse, without secrets: [Secret<String>]) -> String {
-        var text = ShownText.line(String(decoding: response.body.prefix(2000), as: UTF8.self), limit: 2000)
+        var text = SanitizedText.line(String(decoding: response.body.prefix(2000), as: UTF8.self), limit: 2000)
         for secret in secrets.map({ $0.reveal() }).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {
             text = text.split(separator: secret, omittingEmptySubsequences: false).joined(separator: "<secret>")
         }
-        text = ShownText.line(text, limit: 120)
+        text = SanitizedText.line(text, limit: 120)
         return text.allSatisfy(\.isWhitespace) ? "" : " ('\(text)')"
     }
 }

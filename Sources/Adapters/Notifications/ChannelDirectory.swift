@@ -31,7 +31,7 @@ package struct ChannelDirectory: Sendable {
     struct Entry: Sendable {
         let channel: any Channel
         /// Places of this channel alone, so that a slow one delays no other.
-        let places: DeliveryPlaces
+        let places: DeliveryLimiter
         let pacer = DeliveryPacer()
     }
 
@@ -58,7 +58,7 @@ package struct ChannelDirectory: Sendable {
                         try SlackChannel(slack, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .file(let path): try FileChannel(path: path)
                     }
-                entries[name] = Entry(channel: channel, places: DeliveryPlaces())
+                entries[name] = Entry(channel: channel, places: DeliveryLimiter())
             } catch {
                 problems.append(Invalid.Problem(channel: name, message: error.message))
             }
@@ -69,7 +69,7 @@ package struct ChannelDirectory: Sendable {
 
     /// For tests: channels that are not made from configuration.
     init(_ channels: [String: any Channel]) {
-        self.entries = channels.mapValues { Entry(channel: $0, places: DeliveryPlaces()) }
+        self.entries = channels.mapValues { Entry(channel: $0, places: DeliveryLimiter()) }
     }
 
     package var names: [String] { self.entries.keys.sorted() }

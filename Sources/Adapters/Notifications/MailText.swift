@@ -17,7 +17,7 @@ enum MailText {
 
     /// Text for a header that software does not take apart, such as a subject (RFC 5322 section 3.6.5, RFC 2047).
     static func unstructured(_ text: String, indent: Int) -> String {
-        let line = ShownText.line(text, limit: Notice.titleLimit * 2)
+        let line = SanitizedText.line(text, limit: Notice.titleLimit * 2)
         // Readers would decode what looks like an encoded word, so it must not look like one.
         let isPlain = line.utf8.allSatisfy { (0x20...0x7e).contains($0) } && !line.contains("=?")
         return isPlain ? Self.folded(line, indent: indent) : Self.encodedWords(line)
@@ -25,7 +25,7 @@ enum MailText {
 
     /// A display name (RFC 5322 section 3.2.4).
     static func phrase(_ text: String) -> String {
-        let line = ShownText.line(text, limit: Notice.titleLimit)
+        let line = SanitizedText.line(text, limit: Notice.titleLimit)
         guard line.utf8.allSatisfy({ (0x20...0x7e).contains($0) }), !line.contains("=?") else {
             return Self.encodedWords(line)
         }

@@ -74,16 +74,16 @@ extension Notice {
     /// The same notice with nothing in it that could do harm to a reader, a terminal or a protocol.
     package var presentable: Notice {
         var notice = self
-        notice.id = ShownText.line(self.id, limit: Self.nameLimit)
-        notice.run = ShownText.line(self.run, limit: Self.nameLimit)
-        notice.runbook = ShownText.line(self.runbook, limit: Self.nameLimit)
-        notice.step = self.step.map { ShownText.line($0, limit: Self.nameLimit) }
-        notice.title = ShownText.line(self.title, limit: Self.titleLimit)
-        notice.message = ShownText.lines(self.message, limit: Self.messageLimit)
+        notice.id = SanitizedText.line(self.id, limit: Self.nameLimit)
+        notice.run = SanitizedText.line(self.run, limit: Self.nameLimit)
+        notice.runbook = SanitizedText.line(self.runbook, limit: Self.nameLimit)
+        notice.step = self.step.map { SanitizedText.line($0, limit: Self.nameLimit) }
+        notice.title = SanitizedText.line(self.title, limit: Self.titleLimit)
+        notice.message = SanitizedText.lines(self.message, limit: Self.messageLimit)
         notice.facts = self.facts.prefix(Self.factCountLimit).map { fact in
             Fact(
-                ShownText.line(fact.name, limit: Self.nameLimit),
-                ShownText.line(fact.value, limit: Self.factLimit)
+                SanitizedText.line(fact.name, limit: Self.nameLimit),
+                SanitizedText.line(fact.value, limit: Self.factLimit)
             )
         }
         if self.facts.count > Self.factCountLimit {
@@ -133,7 +133,7 @@ extension Notice {
 }
 
 /// Makes texts of unknown origin fit to be shown.
-enum ShownText {
+enum SanitizedText {
     /// One line: every line break and control character becomes a space.
     static func line(_ text: String, limit: Int) -> String {
         let (kept, _) = self.prefix(of: text, limit: limit)

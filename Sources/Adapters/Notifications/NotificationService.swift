@@ -127,7 +127,7 @@ package struct NotificationService: Sendable {
             entry.places.leave()
         case .turnedAway:
             report.outcome = .failed(
-                "\(DeliveryPlaces.waitingLimit) notices wait for this channel already; see why it is slow"
+                "\(DeliveryLimiter.waitingLimit) notices wait for this channel already; see why it is slow"
             )
         case .timedOut:
             break

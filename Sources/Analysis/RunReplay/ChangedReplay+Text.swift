@@ -31,7 +31,7 @@ extension ChangedReplay {
         return (lines + [self.verdict]).joined(separator: "\n")
     }
 
-    private func partingLines(_ parting: Parting) -> [String] {
+    private func partingLines(_ parting: Divergence) -> [String] {
         let record = parting.record.map { ", upon record \($0)" } ?? ""
         var lines = ["they part at \(parting.at.label)\(record)"]
         if let reason = parting.reason {
@@ -93,7 +93,7 @@ extension ChangedReplay {
         ])
     }
 
-    private func json(_ parting: Parting) -> JSON {
+    private func json(_ parting: Divergence) -> JSON {
         .object([
             JSONMember("since_start_ms", .int(parting.at.count)),
             JSONMember("record", parting.record.map { .int(Int64($0)) } ?? .null),

@@ -8,9 +8,9 @@ package import RunVocabulary
 /// A recorded run against a changed runbook: where the two part, and where the changed one goes from there.
 ///
 /// As long as both decide the same, the changed runbook hears what the recorded one heard, record by record. From where they part it goes on in virtual
-/// time with the answers of the record that still hold (``EvidenceBook``), and stops where none does: nothing is invented.
+/// time with the answers of the record that still hold (``RecordedResponses``), and stops where none does: nothing is invented.
 package struct ChangedReplay: Sendable {
-    package struct Parting: Hashable, Sendable {
+    package struct Divergence: Hashable, Sendable {
         package var at: Milliseconds
         /// The last thing that both heard; nothing when only the clock went on.
         package var record: Int?
@@ -32,7 +32,7 @@ package struct ChangedReplay: Sendable {
     /// The records that both took the same way.
     package internal(set) var together: [ReplayStep] = []
     /// Nothing when they never part.
-    package internal(set) var parting: Parting?
+    package internal(set) var parting: Divergence?
     /// What the changed runbook does from the parting on.
     package internal(set) var further: [ReplayStep] = []
     package internal(set) var gaps: [Gap] = []
@@ -52,8 +52,8 @@ package struct ChangedReplay: Sendable {
         binding.parameters = parameters
         self.binding = binding
         self.machine = RunMachine(binding: binding)
-        let evidence = try EvidenceBook(recording)
-        var walk = SideBySide(recording, binding)
+        let evidence = try RecordedResponses(recording)
+        var walk = LockstepReplay(recording, binding)
         while let step = try walk.next() {
             self.together.append(step)
         }
@@ -62,7 +62,7 @@ package struct ChangedReplay: Sendable {
             return
         }
         self.parting = parting
-        var onward = OnwardWalk(from: walk, evidence)
+        var onward = DivergedReplay(from: walk, evidence)
         onward.run()
         self.further = onward.steps
         self.gaps = onward.gaps

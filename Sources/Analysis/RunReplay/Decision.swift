@@ -129,8 +129,8 @@ extension Decision {
     }
 }
 
-extension Act {
-    fileprivate var essence: Act {
+extension Action {
+    fileprivate var essence: Action {
         var same = self
         same.timeout = .zero
         return same
@@ -150,13 +150,13 @@ extension Act {
     }
 }
 
-extension ProbeOrder {
+extension ProbeRequest {
     var whom: String {
         self.targets.isEmpty ? "from this machine" : self.targets.map(\.text).joined(separator: ", ")
     }
 }
 
-extension ProbeOrder.Question {
+extension ProbeRequest.Question {
     var text: String {
         switch self {
         case .tcp(let port): "tcp port \(port)"

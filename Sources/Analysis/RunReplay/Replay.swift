@@ -27,7 +27,7 @@ package struct Replay: Sendable {
     package init(_ recording: Recording) {
         self.recording = recording
         self.machine = RunMachine(binding: recording.binding)
-        var open = OpenBusiness()
+        var open = PendingRequests()
         let mismatch = VoteMismatch.first(in: recording.events, of: recording.binding)
         for (index, event) in recording.events.enumerated() {
             let record = index + 1

@@ -19,9 +19,9 @@ package struct Verification: Sendable {
     package let preview: PlanPreview
     /// With the runbook's own deadlines.
     let actual: RunBinding
-    let rules: WorldRules
-    private let worlds: [AbstractWorld]
-    private let lateness: Lateness
+    let rules: ClusterModel
+    private let worlds: [AbstractCluster]
+    private let lateness: DeadlinePolicy
 
     /// More beginnings than this are refused rather than cut.
     private static let beginningLimit = 20_000
@@ -32,10 +32,10 @@ package struct Verification: Sendable {
         inventory: Inventory,
         assumptions: Assumptions
     ) throws(Refusal) {
-        guard inventory.nodes.count <= AbstractWorld.capacity else {
+        guard inventory.nodes.count <= AbstractCluster.capacity else {
             throw Refusal(
                 message:
-                    "\(inventory.nodes.count) nodes are more than the \(AbstractWorld.capacity) that can be verified at once",
+                    "\(inventory.nodes.count) nodes are more than the \(AbstractCluster.capacity) that can be verified at once",
                 help:
                     "give smaller selections, such as '--nodes brokers=3': what holds for three brokers seldom fails for thirty"
             )
@@ -49,12 +49,12 @@ package struct Verification: Sendable {
         )
         self.actual = actual
         self.preview = PlanPreview(of: actual)
-        self.lateness = Lateness(self.preview, plan, assumptions)
+        self.lateness = DeadlinePolicy(self.preview, plan, assumptions)
         var binding = actual
         binding.plan = Self.stretched(plan)
         self.binding = binding
         self.assumptions = assumptions
-        self.rules = WorldRules(inventory, kafka: assumptions.kafka)
+        self.rules = ClusterModel(inventory, kafka: assumptions.kafka)
         self.worlds = try Self.worlds(actual, self.rules, assumptions)
     }
 
@@ -66,14 +66,14 @@ package struct Verification: Sendable {
     ///
     /// What it finds is the same whoever helps.
     package func explore(
-        with crew: Crew? = nil,
+        with crew: ParallelRunner? = nil,
         while mayGoOn: @escaping @Sendable () -> Bool = { true }
     ) -> Exploration {
         Exploration(of: self.explored(with: crew, while: mayGoOn))
     }
 
     func explored(
-        with crew: Crew? = nil,
+        with crew: ParallelRunner? = nil,
         while mayGoOn: @escaping @Sendable () -> Bool = { true }
     ) -> Explorer {
         var explorer = Explorer(self.binding, self.assumptions, lateness: self.lateness)
@@ -107,9 +107,9 @@ package struct Verification: Sendable {
 
     private static func worlds(
         _ binding: RunBinding,
-        _ rules: WorldRules,
+        _ rules: ClusterModel,
         _ assumptions: Assumptions
-    ) throws(Refusal) -> [AbstractWorld] {
+    ) throws(Refusal) -> [AbstractCluster] {
         let choices = self.choices(binding, rules, assumptions)
         let count = choices.reduce(1) { $0 * $1.count }
         guard count <= Self.beginningLimit else {
@@ -119,7 +119,7 @@ package struct Verification: Sendable {
                 help: "say less of them, such as '--begin brokers=up', or assume fewer nodes"
             )
         }
-        var worlds: [AbstractWorld] = []
+        var worlds: [AbstractCluster] = []
         var picks = [Int](repeating: 0, count: choices.count)
         for _ in 0..<count {
             if let world = rules.world(zip(choices, picks).map { $0[$1] }), !worlds.contains(world) {
@@ -140,7 +140,7 @@ package struct Verification: Sendable {
             )
         }
         worlds = try self.addingKafkaStates(to: worlds, binding, rules, assumptions)
-        if Comparands(binding).reads(anyOf: ["controller", "quorum_leader"]) {
+        if BoundaryValues(binding).reads(anyOf: ["controller", "quorum_leader"]) {
             for nodes in [rules.brokers, rules.controllers.filter { !rules.brokers.contains($0) }] {
                 worlds = worlds.flatMap { rules.withEachController($0, among: nodes) }
             }
@@ -150,11 +150,11 @@ package struct Verification: Sendable {
 
     /// Adds the initial states with a full disk, an offline log directory, or controllers that run without a leader.
     private static func addingKafkaStates(
-        to worlds: [AbstractWorld],
+        to worlds: [AbstractCluster],
         _ binding: RunBinding,
-        _ rules: WorldRules,
+        _ rules: ClusterModel,
         _ assumptions: Assumptions
-    ) throws(Refusal) -> [AbstractWorld] {
+    ) throws(Refusal) -> [AbstractCluster] {
         if let disk = assumptions.kafka.fullDisk {
             let full = worlds.flatMap { world in disk.states.flatMap { rules.withEachBroker(world, $0, isFull: true) } }
             guard !full.isEmpty else {
@@ -166,7 +166,7 @@ package struct Verification: Sendable {
             return full
         }
         var all = worlds
-        if Comparands(binding).reads(anyOf: ["offline_replicas"]) {
+        if BoundaryValues(binding).reads(anyOf: ["offline_replicas"]) {
             all += worlds.flatMap { rules.withEachBroker($0, .offline, isFull: false) }
         }
         let stated = assumptions.begin.keys.flatMap { self.nodes(named: $0, binding, rules) }
@@ -177,8 +177,8 @@ package struct Verification: Sendable {
     }
 
     /// The nodes of a selection, or else the node of that name.
-    private static func nodes(named name: String, _ binding: RunBinding, _ rules: WorldRules) -> [Int] {
-        var desk = Desk(binding)
+    private static func nodes(named name: String, _ binding: RunBinding, _ rules: ClusterModel) -> [Int] {
+        var desk = RunSearchState(binding)
         try? desk.handle(.started, PropertyRules(binding.plan))
         let names = binding.plan.selection(named: name) == nil ? [NodeName(name)] : desk.machine.nodes(selectedBy: name)
         return names.compactMap(rules.index)
@@ -187,15 +187,15 @@ package struct Verification: Sendable {
     /// Nodes that a trigger reads may be in any state, for they are why the run begins; the others are well.
     private static func choices(
         _ binding: RunBinding,
-        _ rules: WorldRules,
+        _ rules: ClusterModel,
         _ assumptions: Assumptions
-    ) -> [[Assumptions.Beginning]] {
-        var desk = Desk(binding)
+    ) -> [[Assumptions.InitialState]] {
+        var desk = RunSearchState(binding)
         try? desk.handle(.started, PropertyRules(binding.plan))
         let triggering = binding.plan.triggers.flatMap { trigger in
             trigger.condition.cel.freeNames.flatMap { desk.machine.nodes(selectedBy: $0) }
         }
-        var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.Beginning] in
+        var choices = rules.kinds.enumerated().map { index, kind -> [Assumptions.InitialState] in
             let isSuspect = triggering.isEmpty ? kind == .member : triggering.contains(rules.name(index))
             guard isSuspect else {
                 return [.up]

@@ -29,7 +29,7 @@ struct Alignment {
     private static let missingCost = 100_000
 
     /// What has to be forgiven is least.
-    init(_ wanted: [Wanted], _ actual: [RehearsalResult.Moment.What]) {
+    init(_ wanted: [ExpectedEvent], _ actual: [SimulationResult.Moment.What]) {
         guard (wanted.count + 1) * (actual.count + 1) <= Self.cellLimit else {
             self.compareBeginnings(wanted, actual)
             return
@@ -61,7 +61,7 @@ struct Alignment {
     }
 
     /// For the rest of both lists from each place on, how much has to be forgiven.
-    private static func costs(_ wanted: [Wanted], _ actual: [RehearsalResult.Moment.What]) -> [Int] {
+    private static func costs(_ wanted: [ExpectedEvent], _ actual: [SimulationResult.Moment.What]) -> [Int] {
         let width = actual.count + 1
         var costs = [Int](repeating: 0, count: (wanted.count + 1) * width)
         for i in stride(from: wanted.count, through: 0, by: -1) {
@@ -89,7 +89,7 @@ struct Alignment {
         return costs
     }
 
-    private mutating func compareBeginnings(_ wanted: [Wanted], _ actual: [RehearsalResult.Moment.What]) {
+    private mutating func compareBeginnings(_ wanted: [ExpectedEvent], _ actual: [SimulationResult.Moment.What]) {
         let pairs = zip(wanted, actual)
         let common = pairs.prefix { $0 != .gap && $0.fits($1) }.count
         self.marks = (0..<common).map { .met($0) }
@@ -99,8 +99,8 @@ struct Alignment {
     }
 }
 
-extension Wanted {
-    func fits(_ what: RehearsalResult.Moment.What) -> Bool {
+extension ExpectedEvent {
+    func fits(_ what: SimulationResult.Moment.What) -> Bool {
         switch (self, what) {
         case (.gap, _): true
         case (.step(let text), .entered(let key)): StepPattern(text).fits(key)

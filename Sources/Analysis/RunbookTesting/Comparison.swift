@@ -24,17 +24,17 @@ package struct ComparisonRow: Hashable, Sendable {
 
 /// Puts the lists of what is expected beside the one list of what happened.
 struct Comparison {
-    private let result: RehearsalResult
+    private let result: SimulationResult
     private var marks: [Int: (mark: ComparisonRow.Mark, expected: String)] = [:]
     /// By the index of what stands behind them.
     private var missing: [Int: [String]] = [:]
 
-    init(_ result: RehearsalResult) {
+    init(_ result: SimulationResult) {
         self.result = result
     }
 
     /// Takes in one list; `indices` say where the things that happened stand among the moments of the rehearsal.
-    mutating func add(_ alignment: Alignment, _ wanted: [Wanted], at indices: [Int]) {
+    mutating func add(_ alignment: Alignment, _ wanted: [ExpectedEvent], at indices: [Int]) {
         for (index, mark) in zip(indices, alignment.marks) {
             switch mark {
             case .met(let number): self.marks[index] = (.met, wanted[number].text)
@@ -82,7 +82,7 @@ struct Comparison {
     }
 }
 
-extension RehearsalResult.Moment.What {
+extension SimulationResult.Moment.What {
     var isShown: Bool {
         if case .left = self { false } else { true }
     }

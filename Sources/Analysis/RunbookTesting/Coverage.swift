@@ -12,7 +12,7 @@ package struct Coverage: Hashable, Sendable {
     /// In the order of the runbook.
     package let transitions: [Transition]
     private var walkers: [Transition: String] = [:]
-    private var excuses: [Transition: Excuse] = [:]
+    private var excuses: [Transition: CoverageExemption] = [:]
 
     package init(of plan: Plan) {
         self.plan = plan
@@ -26,7 +26,7 @@ package struct Coverage: Hashable, Sendable {
     }
 
     /// Takes in what cannot be walked; the names in it were checked before.
-    package mutating func add(_ excuse: Excuse) {
+    package mutating func add(_ excuse: CoverageExemption) {
         for transition in self.transitions where transition.step.text == excuse.step.value {
             if excuse.exits.contains(where: { $0.value == transition.exit.text }) {
                 self.excuses[transition] = excuse
@@ -103,14 +103,14 @@ extension TestFile {
     package func mistakes(against plan: Plan) -> [Diagnostic] {
         // What is given to all cases is wrong in each of them.
         var seen: Set<Diagnostic> = []
-        let misfits = self.cases.flatMap { Rehearsal.misfits(of: $0.scenario, with: plan) }
+        let misfits = self.cases.flatMap { Simulation.misfits(of: $0.scenario, with: plan) }
         return (self.problems(against: plan) + misfits.filter { !$0.isForCaseToJudge && seen.insert($0).inserted })
             .inSourceOrder()
     }
 }
 
 extension Expectation {
-    fileprivate var wanted: [Spanned<Wanted>] {
+    fileprivate var wanted: [Spanned<ExpectedEvent>] {
         self.avoids + [self.path, self.commands, self.notices].flatMap { $0?.elements ?? [] }
     }
 }

@@ -15,11 +15,11 @@ package struct Incident: Sendable {
     /// What one of the two did, in words.
     package struct Account: Hashable, Sendable {
         package let runbook: String
-        package let result: RehearsalResult
+        package let result: SimulationResult
         /// The codes that the checker has for it.
         package let warnings: [String]
 
-        package init(runbook: String, result: RehearsalResult, warnings: [String]) {
+        package init(runbook: String, result: SimulationResult, warnings: [String]) {
             self.runbook = runbook
             self.result = result
             self.warnings = warnings
@@ -72,7 +72,7 @@ extension Incident.Account {
 
     /// What it cost, most grave first; empty when nobody noticed.
     package var costs: [String] {
-        let toll = self.result.toll ?? Toll()
+        let toll = self.result.toll ?? ClientImpact()
         var costs = self.result.harms.map { "data harmed: \($0.text)" }
         if toll.endsLeaderless {
             costs.append("ends without a quorum")
@@ -109,7 +109,7 @@ extension Incident.Account {
     }
 
     var json: JSON {
-        let toll = self.result.toll ?? Toll()
+        let toll = self.result.toll ?? ClientImpact()
         return .object([
             JSONMember("runbook", .string(self.runbook)),
             JSONMember("warnings", .array(self.warnings.map { .string($0) })),

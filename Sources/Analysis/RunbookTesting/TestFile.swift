@@ -10,7 +10,7 @@ package struct TestFile: Hashable, Sendable {
     /// As the file names it, counted from the file's own folder.
     package var runbook: Spanned<String>
     package var cases: [TestCase]
-    package var excuses: [Excuse]
+    package var excuses: [CoverageExemption]
     /// What is expected of cases whose scenario is wrong; there are none in a file without a mistake.
     package var otherExpectations: [Expectation] = []
 }
@@ -44,10 +44,10 @@ package struct Expectation: Hashable, Sendable {
     /// What the run's reason contains.
     package var reason: Spanned<String>?
     /// The steps that are entered, in order; nothing means any.
-    package var path: WantedList?
-    package var avoids: [Spanned<Wanted>] = []
-    package var commands: WantedList?
-    package var notices: WantedList?
+    package var path: ExpectedEvents?
+    package var avoids: [Spanned<ExpectedEvent>] = []
+    package var commands: ExpectedEvents?
+    package var notices: ExpectedEvents?
     /// From the start of the run to its end.
     package var endsWithin: Spanned<Milliseconds>?
     package var endsAfter: Spanned<Milliseconds>?
@@ -62,13 +62,13 @@ package struct Expectation: Hashable, Sendable {
 }
 
 /// What happens in this order, and where the list stands.
-package struct WantedList: Hashable, Sendable {
-    package var elements: [Spanned<Wanted>]
+package struct ExpectedEvents: Hashable, Sendable {
+    package var elements: [Spanned<ExpectedEvent>]
     package var span: SourceSpan
 }
 
 /// One element of a list of what is expected.
-package enum Wanted: Hashable, Sendable {
+package enum ExpectedEvent: Hashable, Sendable {
     /// Written `...`: anything, as often as it likes.
     case gap
     /// A step by its name, or by its whole key where that must be told apart: `start_each[1]/start`.
@@ -79,7 +79,7 @@ package enum Wanted: Hashable, Sendable {
 }
 
 /// A transition that no case can walk, with the reason.
-package struct Excuse: Hashable, Sendable {
+package struct CoverageExemption: Hashable, Sendable {
     package var step: Spanned<String>
     package var exits: [Spanned<String>]
     package var because: String

@@ -38,8 +38,8 @@ extension TestFileReader {
     private func list(
         _ key: String,
         _ fields: inout ScenarioFields,
-        _ read: (YAMLNode) -> Wanted?
-    ) -> WantedList? {
+        _ read: (YAMLNode) -> ExpectedEvent?
+    ) -> ExpectedEvents? {
         guard let node = fields.take(key) else {
             return nil
         }
@@ -51,10 +51,10 @@ extension TestFileReader {
             let wanted = element.scalar?.text == "..." ? .gap : read(element)
             return wanted.map { Spanned($0, at: element.span) }
         }
-        return WantedList(elements: wanted, span: node.span)
+        return ExpectedEvents(elements: wanted, span: node.span)
     }
 
-    private func step(_ node: YAMLNode) -> Wanted? {
+    private func step(_ node: YAMLNode) -> ExpectedEvent? {
         guard let text = node.scalar?.text, !node.isNull else {
             self.mistakes.report(.scenarioShape("an element of the path", needed: "the name of a step", found: node))
             return nil
@@ -63,7 +63,7 @@ extension TestFileReader {
     }
 
     /// `zk2: start zookeeper`, as a mapping or as text.
-    private func command(_ node: YAMLNode, _ nodes: [NodeName]?) -> Wanted? {
+    private func command(_ node: YAMLNode, _ nodes: [NodeName]?) -> ExpectedEvent? {
         var target = ""
         var summary = ""
         var span = node.span
@@ -87,7 +87,7 @@ extension TestFileReader {
         return .command(NodeName(target), summary)
     }
 
-    private func notice(_ node: YAMLNode) -> Wanted? {
+    private func notice(_ node: YAMLNode) -> ExpectedEvent? {
         if let text = node.scalar?.text, !node.isNull {
             return .notice(channel: nil, severity: nil, says: text)
         }

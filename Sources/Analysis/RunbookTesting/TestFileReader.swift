@@ -25,7 +25,7 @@ package struct TestFileReader {
         help: "a case begins with 'case: NAME'"
     )
 
-    let mistakes = ScenarioMistakes()
+    let mistakes = ScenarioErrors()
     /// Of every case, also of those that are wrong elsewhere.
     private var names: [Spanned<String>] = []
     private var otherExpectations: [Expectation] = []
@@ -198,7 +198,7 @@ package struct TestFileReader {
 
     // MARK: Excuses
 
-    private func excuse(_ node: YAMLNode) -> Excuse? {
+    private func excuse(_ node: YAMLNode) -> CoverageExemption? {
         guard var fields = ScenarioFields(node, what: "an entry of 'cannot_be_walked'", self.mistakes) else {
             return nil
         }
@@ -215,6 +215,6 @@ package struct TestFileReader {
         guard let step, let exits, let because else {
             return nil
         }
-        return Excuse(step: step, exits: exits, because: because, span: node.span)
+        return CoverageExemption(step: step, exits: exits, because: because, span: node.span)
     }
 }

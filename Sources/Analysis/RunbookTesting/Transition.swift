@@ -237,7 +237,7 @@ extension Targets? {
 
 extension Plan {
     /// The transitions that the run took, by their names in ``Transition``.
-    package func walked(by result: RehearsalResult) -> Set<Transition> {
+    package func walked(by result: SimulationResult) -> Set<Transition> {
         var entered: [StepKey: Instant] = [:]
         var walked: Set<Transition> = []
         let known = Dictionary(grouping: self.transitions) { $0.step }

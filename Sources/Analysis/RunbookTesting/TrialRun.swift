@@ -35,7 +35,7 @@ package enum TrialRun {
                 let faults = Set(self.firstNodes(of: plan, in: world.cluster)).sorted()
                 scenario.faults = faults.isEmpty ? [] : [Scenario.Fault(at: .zero, .kill, faults)]
             }
-            let (result, diagnostics) = Rehearsal.run(
+            let (result, diagnostics) = Simulation.run(
                 plan,
                 in: scenario,
                 seed: 1,

@@ -31,10 +31,10 @@ package struct CELProblem: Hashable, Sendable {
     /// Something the author can do.
     package var help: String?
     /// When the text at ``range`` is nearly a name that exists.
-    package var slip: Slip?
+    package var slip: Typo?
 
     /// A name that is nearly another one.
-    package struct Slip: Hashable, Sendable {
+    package struct Typo: Hashable, Sendable {
         package let written: String
         package let meant: String
 
@@ -43,7 +43,7 @@ package struct CELProblem: Hashable, Sendable {
     }
 
     /// With a slip, the help is to write the name that was meant.
-    package init(_ kind: Kind, _ message: String, at range: Range<Int>, help: String? = nil, slip: Slip? = nil) {
+    package init(_ kind: Kind, _ message: String, at range: Range<Int>, help: String? = nil, slip: Typo? = nil) {
         self.kind = kind
         self.message = message
         self.range = range

@@ -50,7 +50,7 @@ struct CronField {
         self.kind == .weekday ? 7 : self.range.count
     }
 
-    func values(of word: CronWord) throws(CronSchedule.Mistake) -> Values {
+    func values(of word: CronWord) throws(CronSchedule.ParseError) -> Values {
         var values = Values()
         for part in word.split(at: ",") {
             if self.kind == .day, part.text.lowercased() == "l" {
@@ -65,7 +65,7 @@ struct CronField {
         return values
     }
 
-    private func occurrence(_ word: CronWord) throws(CronSchedule.Mistake) -> Occurrence? {
+    private func occurrence(_ word: CronWord) throws(CronSchedule.ParseError) -> Occurrence? {
         if word.text.count > 1, word.text.lowercased().hasSuffix("l") {
             let day = CronWord(text: String(word.text.dropLast()), place: word.place)
             return Occurrence(weekday: try self.number(day) % 7, week: nil)
@@ -83,7 +83,7 @@ struct CronField {
     /// Reads `*`, `5`, `mon-fri`, `*/15`, `5/15` or `8-18/2`.
     ///
     /// A range that wraps around continues past the field's last value.
-    private func sequence(_ word: CronWord) throws(CronSchedule.Mistake) -> [Int] {
+    private func sequence(_ word: CronWord) throws(CronSchedule.ParseError) -> [Int] {
         let halves = word.split(at: "/")
         let ends = halves[0].split(at: "-")
         guard halves.count <= 2, ends.count <= 2 else {
@@ -117,7 +117,7 @@ struct CronField {
         return Array(stride(from: low, through: high, by: step))
     }
 
-    private func number(_ word: CronWord) throws(CronSchedule.Mistake) -> Int {
+    private func number(_ word: CronWord) throws(CronSchedule.ParseError) -> Int {
         let name = word.text.lowercased()
         if name.count >= 3, let index = self.names.firstIndex(where: { $0.hasPrefix(name) }) {
             return index + self.range.lowerBound
@@ -133,7 +133,7 @@ struct CronField {
         return isNumber && (1...2).contains(word.text.utf8.count) ? Int(word.text) : nil
     }
 
-    private func unreadable(_ word: CronWord) -> CronSchedule.Mistake {
+    private func unreadable(_ word: CronWord) -> CronSchedule.ParseError {
         let message = "'\(word.text)' is no \(self.kind)"
         if word.text == "H" || word.text.hasPrefix("H(") {
             return word.mistake(message, help: "Jenkins' 'H' is not supported: choose a number")

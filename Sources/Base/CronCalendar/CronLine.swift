@@ -22,8 +22,8 @@ struct CronWord {
         }
     }
 
-    func mistake(_ message: String, help: String) -> CronSchedule.Mistake {
-        CronSchedule.Mistake(message: message, help: help, place: self.place)
+    func mistake(_ message: String, help: String) -> CronSchedule.ParseError {
+        CronSchedule.ParseError(message: message, help: help, place: self.place)
     }
 }
 
@@ -39,7 +39,7 @@ struct CronLine {
     let timezone: String?
     let fields: [CronWord]
 
-    init(_ text: String) throws(CronSchedule.Mistake) {
+    init(_ text: String) throws(CronSchedule.ParseError) {
         let whole = CronWord(text: text, place: 0..<text.utf8.count)
         // EventBridge wraps its fields in `cron(…)`.
         let isWrapped = text.hasPrefix("cron(") && text.hasSuffix(")")
@@ -66,7 +66,7 @@ struct CronLine {
         }
     }
 
-    private static func expand(_ words: [CronWord], in whole: CronWord) throws(CronSchedule.Mistake) -> String {
+    private static func expand(_ words: [CronWord], in whole: CronWord) throws(CronSchedule.ParseError) -> String {
         let name = words[0].text.lowercased()
         if words.count == 1, let fields = self.aliases[name] {
             return fields
@@ -92,7 +92,7 @@ struct CronLine {
     /// Quartz and Spring put seconds first.
     ///
     /// Quartz and EventBridge put a year last, and need `?` in one of the day fields.
-    private static func withoutSecondsAndYear(_ words: [CronWord]) throws(CronSchedule.Mistake) -> [CronWord] {
+    private static func withoutSecondsAndYear(_ words: [CronWord]) throws(CronSchedule.ParseError) -> [CronWord] {
         let hasSeconds = words.count == 7 || words[2].text != "?" && words[4].text != "?"
         let fields = Array(words.dropFirst(hasSeconds ? 1 : 0).prefix(5))
         if hasSeconds, !["0", "00"].contains(words[0].text) {

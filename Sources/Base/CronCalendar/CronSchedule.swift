@@ -8,7 +8,7 @@ import RunVocabulary
 /// If both days are restricted, either one is enough, as in cron. A field is restricted unless it begins with `*` or is `?`.
 package struct CronSchedule: Hashable, Sendable {
     /// A syntax error and its byte range in the text.
-    package struct Mistake: Error, Hashable, Sendable {
+    package struct ParseError: Error, Hashable, Sendable {
         package let message: String
         package let help: String
         package let place: Range<Int>
@@ -27,7 +27,7 @@ package struct CronSchedule: Hashable, Sendable {
     private let weekdays: CronField.Values
     private let isEitherDay: Bool
 
-    package init(_ text: String) throws(Mistake) {
+    package init(_ text: String) throws(ParseError) {
         let line = try CronLine(text)
         var values: [CronField.Values] = []
         for (field, word) in zip(CronField.all, line.fields) {
@@ -44,7 +44,7 @@ package struct CronSchedule: Hashable, Sendable {
         self.isEitherDay = !line.fields[2].isUnrestricted && !line.fields[4].isUnrestricted
         let longest = self.months.map { CivilTime.longest(month: $0) }.max() ?? 0
         guard self.isEitherDay || self.days.hasLastDay || self.days.numbers.contains(where: { $0 <= longest }) else {
-            throw Mistake(
+            throw ParseError(
                 message: "this never comes: no such month has such a day",
                 help: "'0 0 L 2 *' is the last day of February",
                 place: line.fields[2].place.lowerBound..<line.fields[3].place.upperBound
@@ -53,9 +53,9 @@ package struct CronSchedule: Hashable, Sendable {
     }
 
     /// The schedule's time zone, given the value of the `timezone` key beside it.
-    package func timezone(beside key: String?) throws(Mistake) -> String? {
+    package func timezone(beside key: String?) throws(ParseError) -> String? {
         if let key, let own = self.timezone, key != own {
-            throw Mistake(
+            throw ParseError(
                 message: "the schedule names the time zone '\(own)', but 'timezone' is '\(key)'",
                 help: "keep only one of them",
                 place: 0..<0

@@ -14,7 +14,7 @@ package enum ApprovalAnswer: String, Hashable, Sendable, Codable, CaseIterable {
 /// How a node is when the run begins, as a proof assumes it.
 ///
 /// Raw values are what runbooks and the command line say.
-package enum NodeBeginning: String, Hashable, Sendable, Codable, CaseIterable {
+package enum NodeInitialState: String, Hashable, Sendable, Codable, CaseIterable {
     case up = "up"
     case down = "down"
     /// Down, and behind the others.

@@ -5,7 +5,7 @@
 // them, and resolved for one look. `mapTexts` leads from each to the next, and looks at every text even when one gives nothing.
 
 /// A handshake, and what the certificate says.
-package struct TLSQuestion<Text: Sendable>: Sendable {
+package struct TLSProbeSpec<Text: Sendable>: Sendable {
     /// `host:port`; nothing when `port` says it for each target.
     package var address: Text?
     package var port: String?
@@ -19,12 +19,12 @@ package struct TLSQuestion<Text: Sendable>: Sendable {
     }
 
     /// Nothing when one of the texts gives nothing.
-    package func mapTexts<New>(_ transform: (Text) -> New?) -> TLSQuestion<New>? {
+    package func mapTexts<New>(_ transform: (Text) -> New?) -> TLSProbeSpec<New>? {
         let (address, name) = (self.address.mapped(transform), self.name.mapped(transform))
         guard let address, let name else {
             return nil
         }
-        return TLSQuestion<New>(address: address, port: self.port, name: name)
+        return TLSProbeSpec<New>(address: address, port: self.port, name: name)
     }
 
     package var texts: [Text] { [self.address, self.name].compactMap { $0 } }
@@ -37,7 +37,7 @@ package struct TLSQuestion<Text: Sendable>: Sendable {
 }
 
 /// An instant query.
-package struct PrometheusQuestion<Text: Sendable>: Sendable {
+package struct PrometheusProbeSpec<Text: Sendable>: Sendable {
     /// Of the server, without `/api/v1`.
     package var url: Text
     package var query: Text
@@ -48,12 +48,12 @@ package struct PrometheusQuestion<Text: Sendable>: Sendable {
     }
 
     /// Nothing when one of the texts gives nothing.
-    package func mapTexts<New>(_ transform: (Text) -> New?) -> PrometheusQuestion<New>? {
+    package func mapTexts<New>(_ transform: (Text) -> New?) -> PrometheusProbeSpec<New>? {
         let (url, query) = (transform(self.url), transform(self.query))
         guard let url, let query else {
             return nil
         }
-        return PrometheusQuestion<New>(url: url, query: query)
+        return PrometheusProbeSpec<New>(url: url, query: query)
     }
 
     package var texts: [Text] { [self.url, self.query] }
@@ -65,7 +65,7 @@ package struct PrometheusQuestion<Text: Sendable>: Sendable {
 }
 
 /// The addresses of a name.
-package struct DNSQuestion<Text: Sendable>: Sendable {
+package struct DNSProbeSpec<Text: Sendable>: Sendable {
     package var name: Text
     package var type: DNSAddressType
     /// An address, with or without a port; nothing when the system's servers are asked.
@@ -78,12 +78,12 @@ package struct DNSQuestion<Text: Sendable>: Sendable {
     }
 
     /// Nothing when one of the texts gives nothing.
-    package func mapTexts<New>(_ transform: (Text) -> New?) -> DNSQuestion<New>? {
+    package func mapTexts<New>(_ transform: (Text) -> New?) -> DNSProbeSpec<New>? {
         let (name, server) = (transform(self.name), self.server.mapped(transform))
         guard let name, let server else {
             return nil
         }
-        return DNSQuestion<New>(name: name, type: self.type, server: server)
+        return DNSProbeSpec<New>(name: name, type: self.type, server: server)
     }
 
     package var texts: [Text] { [self.name] + [self.server].compactMap { $0 } }
@@ -101,7 +101,7 @@ package enum DNSAddressType: String, Hashable, Sendable, Codable, CaseIterable {
 }
 
 /// An attribute of an MBean, through Jolokia.
-package struct JMXQuestion<Text: Sendable>: Sendable {
+package struct JMXProbeSpec<Text: Sendable>: Sendable {
     /// Of the agent; nothing when `port` says it for each target.
     package var url: Text?
     package var port: String?
@@ -119,13 +119,13 @@ package struct JMXQuestion<Text: Sendable>: Sendable {
     }
 
     /// Nothing when one of the texts gives nothing.
-    package func mapTexts<New>(_ transform: (Text) -> New?) -> JMXQuestion<New>? {
+    package func mapTexts<New>(_ transform: (Text) -> New?) -> JMXProbeSpec<New>? {
         let (url, path) = (self.url.mapped(transform), self.path.mapped(transform))
         let (mbean, attribute) = (transform(self.mbean), transform(self.attribute))
         guard let url, let path, let mbean, let attribute else {
             return nil
         }
-        return JMXQuestion<New>(url: url, port: self.port, mbean: mbean, attribute: attribute, path: path)
+        return JMXProbeSpec<New>(url: url, port: self.port, mbean: mbean, attribute: attribute, path: path)
     }
 
     package var texts: [Text] {
@@ -142,7 +142,7 @@ package struct JMXQuestion<Text: Sendable>: Sendable {
 }
 
 /// Whether pods are ready: one of them, or all that have certain labels.
-package struct KubernetesQuestion<Text: Sendable>: Sendable {
+package struct KubernetesProbeSpec<Text: Sendable>: Sendable {
     package var namespace: Text
     package var pod: Text?
     /// Labels as `kubectl --selector` takes them.
@@ -155,12 +155,12 @@ package struct KubernetesQuestion<Text: Sendable>: Sendable {
     }
 
     /// Nothing when one of the texts gives nothing.
-    package func mapTexts<New>(_ transform: (Text) -> New?) -> KubernetesQuestion<New>? {
+    package func mapTexts<New>(_ transform: (Text) -> New?) -> KubernetesProbeSpec<New>? {
         let (pod, selector) = (self.pod.mapped(transform), self.selector.mapped(transform))
         guard let namespace = transform(self.namespace), let pod, let selector else {
             return nil
         }
-        return KubernetesQuestion<New>(namespace: namespace, pod: pod, selector: selector)
+        return KubernetesProbeSpec<New>(namespace: namespace, pod: pod, selector: selector)
     }
 
     package var texts: [Text] {
@@ -174,33 +174,33 @@ package struct KubernetesQuestion<Text: Sendable>: Sendable {
     }
 }
 
-extension TLSQuestion: Equatable where Text: Equatable {}
-extension TLSQuestion: Hashable where Text: Hashable {}
-extension TLSQuestion: Codable where Text: Codable {}
-extension PrometheusQuestion: Equatable where Text: Equatable {}
-extension PrometheusQuestion: Hashable where Text: Hashable {}
-extension PrometheusQuestion: Codable where Text: Codable {}
-extension DNSQuestion: Equatable where Text: Equatable {}
-extension DNSQuestion: Hashable where Text: Hashable {}
-extension DNSQuestion: Codable where Text: Codable {}
-extension JMXQuestion: Equatable where Text: Equatable {}
-extension JMXQuestion: Hashable where Text: Hashable {}
-extension JMXQuestion: Codable where Text: Codable {}
-extension KubernetesQuestion: Equatable where Text: Equatable {}
-extension KubernetesQuestion: Hashable where Text: Hashable {}
-extension KubernetesQuestion: Codable where Text: Codable {}
+extension TLSProbeSpec: Equatable where Text: Equatable {}
+extension TLSProbeSpec: Hashable where Text: Hashable {}
+extension TLSProbeSpec: Codable where Text: Codable {}
+extension PrometheusProbeSpec: Equatable where Text: Equatable {}
+extension PrometheusProbeSpec: Hashable where Text: Hashable {}
+extension PrometheusProbeSpec: Codable where Text: Codable {}
+extension DNSProbeSpec: Equatable where Text: Equatable {}
+extension DNSProbeSpec: Hashable where Text: Hashable {}
+extension DNSProbeSpec: Codable where Text: Codable {}
+extension JMXProbeSpec: Equatable where Text: Equatable {}
+extension JMXProbeSpec: Hashable where Text: Hashable {}
+extension JMXProbeSpec: Codable where Text: Codable {}
+extension KubernetesProbeSpec: Equatable where Text: Equatable {}
+extension KubernetesProbeSpec: Hashable where Text: Hashable {}
+extension KubernetesProbeSpec: Codable where Text: Codable {}
 
 // As a scenario's answer and a record of what was done name them.
-extension TLSQuestion<String> {
+extension TLSProbeSpec<String> {
     package var place: String { self.address ?? self.port ?? "" }
 }
 
-extension JMXQuestion<String> {
+extension JMXProbeSpec<String> {
     /// `java.lang:type=Memory HeapMemoryUsage/used`.
     package var place: String { "\(self.mbean) \(self.attribute)\(self.path.map { "/\($0)" } ?? "")" }
 }
 
-extension KubernetesQuestion<String> {
+extension KubernetesProbeSpec<String> {
     /// `kafka/kafka-0`, or `kafka app=kafka`.
     package var place: String {
         self.pod.map { "\(self.namespace)/\($0)" } ?? "\(self.namespace) \(self.selector ?? "")"

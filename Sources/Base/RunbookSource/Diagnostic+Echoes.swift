@@ -12,10 +12,10 @@ extension Sequence<Diagnostic> {
             return all
         }
         var kept: [Diagnostic] = []
-        var first: [Echo: Int] = [:]
+        var first: [DuplicateKey: Int] = [:]
         let crowded = all.filter { $0.code.number == 113 }
         let syntax = all.filter { $0.code.number < 100 }
-        let lost = LostNames(all)
+        let lost = UnusableNames(all)
         var consequences: [Diagnostic] = []
         var last: Diagnostic?
         for diagnostic in all {
@@ -47,7 +47,7 @@ extension Sequence<Diagnostic> {
             if diagnostic.code.number == 13, crowded.contains(where: { diagnostic.isCrowded(by: $0) }) {
                 continue
             }
-            guard let echo = Echo(diagnostic) else {
+            guard let echo = DuplicateKey(diagnostic) else {
                 kept.append(diagnostic)
                 continue
             }
@@ -56,7 +56,7 @@ extension Sequence<Diagnostic> {
                 kept.append(diagnostic)
                 continue
             }
-            if kept[index].notes.count < Echo.noteLimit, !diagnostic.span.isWholeFile {
+            if kept[index].notes.count < DuplicateKey.noteLimit, !diagnostic.span.isWholeFile {
                 kept[index].notes.append(Diagnostic.Note(message: "and here", span: diagnostic.span))
             }
         }
@@ -65,7 +65,7 @@ extension Sequence<Diagnostic> {
 }
 
 /// Names that were written where they are given, but cannot be used: what refers to them finds nothing, and that is no second mistake.
-private struct LostNames {
+private struct UnusableNames {
     private let areStepsLost: Bool
     private let areVariablesLost: Bool
 
@@ -74,9 +74,9 @@ private struct LostNames {
         let steps = count { $0.hasNamelessStep }
         let variables = count { $0.hasNamelessVariable }
         // More unknown names than lost ones, and some of them are mistakes of their own.
-        self.areStepsLost = steps > 0 && Set(all.filter(\.missesStep).compactMap(Echo.init)).count <= steps
+        self.areStepsLost = steps > 0 && Set(all.filter(\.missesStep).compactMap(DuplicateKey.init)).count <= steps
         self.areVariablesLost =
-            variables > 0 && Set(all.filter(\.missesVariable).compactMap(Echo.init)).count <= variables
+            variables > 0 && Set(all.filter(\.missesVariable).compactMap(DuplicateKey.init)).count <= variables
     }
 
     func explains(_ diagnostic: Diagnostic) -> Bool {
@@ -90,7 +90,7 @@ private struct LostNames {
             let isCause = { (cause: Diagnostic) in
                 consequence.missesStep ? cause.hasNamelessStep : cause.hasNamelessVariable
             }
-            if let cause = noted.firstIndex(where: isCause), noted[cause].notes.count < Echo.noteLimit {
+            if let cause = noted.firstIndex(where: isCause), noted[cause].notes.count < DuplicateKey.noteLimit {
                 noted[cause].notes.append(Diagnostic.Note(message: consequence.message, span: consequence.span))
             }
         }
@@ -143,7 +143,7 @@ extension Diagnostic {
 }
 
 /// What makes two messages one: the same thing is unknown.
-private struct Echo: Hashable {
+private struct DuplicateKey: Hashable {
     private let what: String
 
     static let noteLimit = 8

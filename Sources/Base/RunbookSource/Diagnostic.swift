@@ -51,7 +51,7 @@ package struct Diagnostic: Hashable, Sendable {
     /// A word that is nearly another one.
     ///
     /// It is there when what stands at ``Diagnostic/span`` is the word that is written, so that the one that is meant can be put in its place.
-    package struct Slip: Hashable, Sendable {
+    package struct Typo: Hashable, Sendable {
         package let written: String
         package let meant: String
 
@@ -72,7 +72,7 @@ package struct Diagnostic: Hashable, Sendable {
     package var notes: [Note]
     /// Something the author can do.
     package var help: String?
-    package var slip: Slip?
+    package var slip: Typo?
 
     /// With a slip, the help is to write the word that was meant.
     package init(
@@ -82,7 +82,7 @@ package struct Diagnostic: Hashable, Sendable {
         span: SourceSpan,
         notes: [Note] = [],
         help: String? = nil,
-        slip: Slip? = nil
+        slip: Typo? = nil
     ) {
         self.code = code
         self.severity = severity

@@ -60,7 +60,7 @@ package struct DiagnosticRenderer: Sendable {
     }
 
     private func write(_ diagnostic: Diagnostic, to text: inout TextBuffer) {
-        let tint: Ink = diagnostic.severity == .error ? .red : .yellow
+        let tint: TextStyle = diagnostic.severity == .error ? .red : .yellow
         let code = diagnostic.code.description
         let severity = diagnostic.severity.rawValue
         self.writePlace(diagnostic.span, to: &text)
@@ -139,7 +139,7 @@ package struct DiagnosticRenderer: Sendable {
         text.write(signs: ": ")
     }
 
-    private func writeExcerpt(_ span: SourceSpan, tint: Ink, to text: inout TextBuffer) {
+    private func writeExcerpt(_ span: SourceSpan, tint: TextStyle, to text: inout TextBuffer) {
         guard !span.isWholeFile, let file = self.files[span.pathNumber] else { return }
         let excerpt = SourceExcerpt(of: span, in: file)
         text.write(signs: "\n")
@@ -166,7 +166,7 @@ package struct DiagnosticRenderer: Sendable {
 // MARK: Colour
 
 extension DiagnosticRenderer {
-    private enum Ink: String {
+    private enum TextStyle: String {
         case bold = "1"
         case red = "1;31"
         case green = "1;32"
@@ -175,7 +175,7 @@ extension DiagnosticRenderer {
         case cyan = "1;36"
     }
 
-    private func begin(_ ink: Ink, in text: inout TextBuffer) {
+    private func begin(_ ink: TextStyle, in text: inout TextBuffer) {
         if self.usesColour {
             text.write("\u{1B}[\(ink.rawValue)m")
         }
@@ -187,7 +187,7 @@ extension DiagnosticRenderer {
         }
     }
 
-    private func write(_ part: String, _ ink: Ink, to text: inout TextBuffer) {
+    private func write(_ part: String, _ ink: TextStyle, to text: inout TextBuffer) {
         self.begin(ink, in: &text)
         text.write(part)
         self.end(in: &text)

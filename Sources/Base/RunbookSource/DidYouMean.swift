@@ -40,7 +40,7 @@ package enum DidYouMean {
     /// Among equally near names the alphabetically first is taken, so the order of candidates does not show.
     package static func suggestion(for name: String, among candidates: some Sequence<String>) -> String? {
         if let meant = self.synonyms[name.lowercased()]?.first(where: { candidates.contains($0) }) { return meant }
-        var comparison = SlipCount(from: name)
+        var comparison = TypoDistance(from: name)
         let length = comparison.wantedCount
         guard length > 0, length <= self.lengthLimit else { return nil }
         var limit = max(1, length / 3)
@@ -64,8 +64,8 @@ package enum DidYouMean {
     }
 
     /// The slip of the pen that a name probably is, or nil.
-    package static func slip(for name: String, among candidates: some Sequence<String>) -> Diagnostic.Slip? {
-        self.suggestion(for: name, among: candidates).map { Diagnostic.Slip(written: name, meant: $0) }
+    package static func slip(for name: String, among candidates: some Sequence<String>) -> Diagnostic.Typo? {
+        self.suggestion(for: name, among: candidates).map { Diagnostic.Typo(written: name, meant: $0) }
     }
 }
 
@@ -73,7 +73,7 @@ package enum DidYouMean {
 ///
 /// A runbook with a thousand unknown names compares each with a thousand known ones, so that the buffers are kept from name to name and most
 /// names are told apart by their length and letters alone.
-private struct SlipCount {
+private struct TypoDistance {
     private let wanted: [UInt32]
     private let wantedLetters: UInt64
     private var other: [UInt32] = []

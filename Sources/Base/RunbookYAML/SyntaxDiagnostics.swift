@@ -3,7 +3,7 @@
 
 import RunbookSource
 
-// What ``YAMLTroubles`` reports.
+// What ``YAMLErrorMessages`` reports.
 
 extension Diagnostic {
     static func tabIndent(at span: SourceSpan, others: Int) -> Self {

@@ -31,8 +31,8 @@ struct YAMLEvent {
     var end: SourcePosition
 }
 
-/// Why libyaml stopped, in its own words; ``YAMLTroubles`` knows better ones.
-struct YAMLTrouble: Error {
+/// Why libyaml stopped, in its own words; ``YAMLErrorMessages`` knows better ones.
+struct YAMLSyntaxError: Error {
     var problem: String
     var place: SourcePosition
     var context: String
@@ -76,7 +76,7 @@ struct YAMLTrouble: Error {
         unsafe self.parser.deallocate()
     }
 
-    mutating func next() throws(YAMLTrouble) -> YAMLEvent {
+    mutating func next() throws(YAMLSyntaxError) -> YAMLEvent {
         var event = unsafe yaml_event_t()
         guard unsafe yaml_parser_parse(self.parser, &event) == 1 else { throw self.trouble() }
         defer { unsafe yaml_event_delete(&event) }
@@ -85,10 +85,10 @@ struct YAMLTrouble: Error {
         return YAMLEvent(kind: unsafe Self.kind(of: event), start: start, end: end)
     }
 
-    private mutating func trouble() -> YAMLTrouble {
+    private mutating func trouble() -> YAMLSyntaxError {
         let place = unsafe self.position(self.parser.pointee.problem_mark)
         let contextPlace = unsafe self.position(self.parser.pointee.context_mark)
-        return YAMLTrouble(
+        return YAMLSyntaxError(
             problem: unsafe self.parser.pointee.problem.map { unsafe String(cString: $0) } ?? "out of memory",
             place: place,
             context: unsafe self.parser.pointee.context.map { unsafe String(cString: $0) } ?? "",

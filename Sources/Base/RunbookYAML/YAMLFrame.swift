@@ -44,7 +44,7 @@ struct YAMLFrame {
     }
 
     /// What a message about an unfinished file can say about this collection.
-    var asContext: YAMLTroubles.Context {
+    var asContext: YAMLErrorMessages.Context {
         .init(start: self.start, isMapping: self.isMapping, isFlow: self.isFlow)
     }
 }

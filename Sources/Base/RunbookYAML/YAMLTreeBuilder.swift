@@ -42,7 +42,11 @@ struct YAMLTreeBuilder {
         do {
             while try self.handle(try reader.next()) {}
         } catch {
-            let troubles = YAMLTroubles(in: self.file, innermost: self.open.last?.asContext, lastText: self.lastText)
+            let troubles = YAMLErrorMessages(
+                in: self.file,
+                innermost: self.open.last?.asContext,
+                lastText: self.lastText
+            )
             self.report(troubles.diagnostic(for: error))
             return nil
         }
@@ -54,7 +58,7 @@ struct YAMLTreeBuilder {
     }
 
     /// Takes one event in, and says whether to go on.
-    private mutating func handle(_ event: YAMLEvent) throws(YAMLTrouble) -> Bool {
+    private mutating func handle(_ event: YAMLEvent) throws(YAMLSyntaxError) -> Bool {
         switch event.kind {
         case .streamStart, .documentStart:
             return true

@@ -11,7 +11,7 @@ import RunbookYAML
 /// Whole numbers are texts, because JSON's numbers lose digits; maps are lists of keys and values, because
 /// JSON's names are texts.
 enum CELExchange {
-    struct Mistake: Error {
+    struct ParseError: Error {
         let message: String
         let span: SourceSpan
     }
@@ -52,9 +52,12 @@ enum CELExchange {
 
     // MARK: Reading
 
-    static func bindings(_ root: YAMLNode) throws(Mistake) -> [(name: String, value: CELValue)] {
+    static func bindings(_ root: YAMLNode) throws(ParseError) -> [(name: String, value: CELValue)] {
         guard let pairs = root.mapping else {
-            throw Mistake(message: "bindings are a mapping of names to values, not \(root.kindName)", span: root.span)
+            throw ParseError(
+                message: "bindings are a mapping of names to values, not \(root.kindName)",
+                span: root.span
+            )
         }
         var bindings: [(name: String, value: CELValue)] = []
         for pair in pairs {
@@ -69,7 +72,7 @@ enum CELExchange {
     ]
 
     /// A mapping of exactly a known type and a value is typed; anything else is plain.
-    private static func value(_ node: YAMLNode) throws(Mistake) -> CELValue {
+    private static func value(_ node: YAMLNode) throws(ParseError) -> CELValue {
         switch node.kind {
         case .scalar(let scalar):
             switch scalar.resolved {
@@ -81,7 +84,7 @@ enum CELExchange {
             case .string(let value): return .string(value)
             }
         case .sequence(let nodes):
-            return .list(try nodes.map { node throws(Mistake) in try self.value(node) })
+            return .list(try nodes.map { node throws(ParseError) in try self.value(node) })
         case .mapping(let pairs):
             if pairs.count == 2, let type = node["type"]?.scalar?.text, let value = node["value"],
                 self.typeNames.contains(type)
@@ -96,7 +99,7 @@ enum CELExchange {
         }
     }
 
-    private static func value(_ node: YAMLNode, as type: String) throws(Mistake) -> CELValue {
+    private static func value(_ node: YAMLNode, as type: String) throws(ParseError) -> CELValue {
         let text = node.scalar?.text ?? ""
         let value: CELValue? =
             switch type {
@@ -111,14 +114,14 @@ enum CELExchange {
             case "duration", "google.protobuf.Duration": CELDuration(parsing: text).map { .duration($0) }
             case "type": node.scalar.map { .type($0.text) }
             case "list":
-                try node.sequence.map { nodes throws(Mistake) in
-                    .list(try nodes.map { node throws(Mistake) in try self.value(node) })
+                try node.sequence.map { nodes throws(ParseError) in
+                    .list(try nodes.map { node throws(ParseError) in try self.value(node) })
                 }
-            case "map": try node.sequence.map { nodes throws(Mistake) in try self.map(nodes, at: node.span) }
+            case "map": try node.sequence.map { nodes throws(ParseError) in try self.map(nodes, at: node.span) }
             default: .optional(node.isNull ? nil : try self.value(node))
             }
         guard let value else {
-            throw Mistake(message: "'\(text.prefix(64))' is no value of type \(type)", span: node.span)
+            throw ParseError(message: "'\(text.prefix(64))' is no value of type \(type)", span: node.span)
         }
         return value
     }
@@ -134,18 +137,18 @@ enum CELExchange {
         }
     }
 
-    private static func map(_ nodes: [YAMLNode], at span: SourceSpan) throws(Mistake) -> CELValue {
+    private static func map(_ nodes: [YAMLNode], at span: SourceSpan) throws(ParseError) -> CELValue {
         var entries: [CELMap.Entry] = []
         for node in nodes {
             guard let key = node["key"], let value = node["value"] else {
-                throw Mistake(message: "an entry of a map has a 'key' and a 'value'", span: node.span)
+                throw ParseError(message: "an entry of a map has a 'key' and a 'value'", span: node.span)
             }
             entries.append(CELMap.Entry(try self.value(key), try self.value(value)))
         }
         do throws(CELEvaluationError) {
             return .map(try CELMap(entries))
         } catch {
-            throw Mistake(message: error.message, span: span)
+            throw ParseError(message: error.message, span: span)
         }
     }
 }

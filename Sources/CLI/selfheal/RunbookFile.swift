@@ -112,8 +112,8 @@ struct RunbookFile {
             return self
         }
         var compared = self
-        let settled = SettledPlan(plan, by: configuration).plan
-        compared.diagnostics += FittingPlan.misfits(
+        let settled = ResolvedPlan(plan, by: configuration).plan
+        compared.diagnostics += PreparedRun.misfits(
             of: settled,
             in: self,
             requestedBy: "nobody",

@@ -11,11 +11,11 @@ package import RunVocabulary
 package enum RunEffect: Hashable, Sendable {
     /// Find out the facts of these nodes, each with the probe of its monitor; answered by `observed`.
     case observe(RequestID, nodes: [NodeName])
-    indirect case probe(RequestID, ProbeOrder)
+    indirect case probe(RequestID, ProbeRequest)
     /// Changes the world: bracketed by `began` and `ended`.
-    indirect case act(Act)
+    indirect case act(Action)
     /// A command that began in an earlier life: find out what became of it; answered by `ended`.
-    indirect case inquire(Act)
+    indirect case inquire(Action)
     /// End the command and everything it started in its session; answered by the `ended` of the act.
     case stop(EffectID)
     indirect case openGate(Gate)
@@ -26,17 +26,17 @@ package enum RunEffect: Hashable, Sendable {
 }
 
 /// A probe with everything in it resolved.
-package struct ProbeOrder: Hashable, Sendable {
+package struct ProbeRequest: Hashable, Sendable {
     package enum Question: Hashable, Sendable {
         case tcp(port: String)
         case http(url: String?, port: String?, path: String)
-        case zookeeper([ZooKeeperQuestion])
-        case kafka([KafkaQuestion])
-        case tls(TLSQuestion<String>)
-        case prometheus(PrometheusQuestion<String>)
-        case dns(DNSQuestion<String>)
-        case jmx(JMXQuestion<String>)
-        case kubernetes(KubernetesQuestion<String>)
+        case zookeeper([ZooKeeperProbeSpec])
+        case kafka([KafkaProbeSpec])
+        case tls(TLSProbeSpec<String>)
+        case prometheus(PrometheusProbeSpec<String>)
+        case dns(DNSProbeSpec<String>)
+        case jmx(JMXProbeSpec<String>)
+        case kubernetes(KubernetesProbeSpec<String>)
         case ssh([String])
     }
 
@@ -56,7 +56,7 @@ package struct ProbeOrder: Hashable, Sendable {
 }
 
 /// One sending of one command.
-package struct Act: Hashable, Sendable {
+package struct Action: Hashable, Sendable {
     package enum Command: Hashable, Sendable {
         case arguments([String])
         case script(text: String, environment: [Variable])
@@ -167,7 +167,7 @@ package struct Gate: Hashable, Sendable {
     /// What a vote must quote: digest of the binding, the step, the message, and the nodes that are touched behind the gate.
     package var digest: String
     /// What people agree to have touched.
-    var touches: [GateReach.Touch]
+    var touches: [ApprovalScope.Touch]
 }
 
 package struct Notice: Hashable, Sendable {

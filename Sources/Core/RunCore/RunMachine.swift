@@ -222,8 +222,8 @@ extension RunMachine {
     }
 
     /// The commands that began and whose end is not known.
-    package var inFlight: [Act] {
-        var acts: [Act] = []
+    package var inFlight: [Action] {
+        var acts: [Action] = []
         self.visit { step in
             if case .commanding(let command) = step.phase {
                 acts += command.inFlight

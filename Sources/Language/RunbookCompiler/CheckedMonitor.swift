@@ -31,7 +31,8 @@ package struct CheckedMonitor: Sendable {
         guard let probe, syntax.healthy == nil || healthy != nil, !compiler.diagnostics.hasErrors else {
             return (nil, compiler.diagnostics)
         }
-        let unasked = syntax.healthy.map { QuestionRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
+        let unasked =
+            syntax.healthy.map { ProbeFieldRules.check($0, of: kind, among: compiler.environment.steps) } ?? []
         return (CheckedMonitor(probe: probe, healthy: healthy), compiler.diagnostics + unasked)
     }
 }

@@ -38,7 +38,7 @@ package struct CheckedRunbook {
             )
         }
         diagnostics += compiled?.diagnostics ?? []
-        if let broken = BrokenText(document) {
+        if let broken = InvalidYAMLRecovery(document) {
             let others = broken.syntax.map { syntax in
                 RunbookCompiler.compile(
                     syntax,
@@ -52,8 +52,8 @@ package struct CheckedRunbook {
         }
         self.plan = diagnostics.hasErrors ? nil : compiled?.plan
         self.names = compiled?.names
-        self.diagnostics = Silences.apply(
-            to: CutValues.merged(diagnostics.inSourceOrder(), in: document.file).withoutEchoes(),
+        self.diagnostics = Suppressions.apply(
+            to: CommaSplitValues.merged(diagnostics.inSourceOrder(), in: document.file).withoutEchoes(),
             in: document.file,
             document.root
         )

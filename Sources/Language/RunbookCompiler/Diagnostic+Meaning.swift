@@ -15,7 +15,7 @@ extension Diagnostic {
         at span: SourceSpan,
         notes: [Note] = [],
         help: String? = nil,
-        slip: Slip? = nil
+        slip: Typo? = nil
     ) -> Self {
         Self(code: Code(code), severity: .error, message: message, span: span, notes: notes, help: help, slip: slip)
     }

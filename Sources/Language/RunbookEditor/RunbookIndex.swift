@@ -76,7 +76,7 @@ package struct RunbookIndex: Sendable {
 
     package init(of root: YAMLNode, grammar: RunbookGrammar) {
         self.grammar = grammar
-        self.walk(root, grammar.root, Surroundings())
+        self.walk(root, grammar.root, StepContext())
         let steps = self.stepOutlines(of: root)
         self.outline += steps
         for root in self.roots {
@@ -129,12 +129,12 @@ package struct RunbookIndex: Sendable {
 
 extension RunbookIndex {
     /// What is known on the way down.
-    private struct Surroundings {
+    private struct StepContext {
         var step: String?
         var key = ""
     }
 
-    private mutating func walk(_ node: YAMLNode, _ rule: RunbookGrammar.RuleID, _ around: Surroundings) {
+    private mutating func walk(_ node: YAMLNode, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
         // What an alias brings in stands elsewhere, and is read there.
         guard node.alias == nil else {
             return
@@ -160,7 +160,7 @@ extension RunbookIndex {
         }
     }
 
-    private mutating func walk(_ pair: YAMLPair, _ rule: RunbookGrammar.RuleID, _ around: Surroundings) {
+    private mutating func walk(_ pair: YAMLPair, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
         guard let value = self.grammar.value(of: pair.key.text, in: rule) else {
             return
         }
@@ -197,7 +197,7 @@ extension RunbookIndex {
         self.mentions.append(Mention(symbol: symbol, span: span, isDefinition: false, whole: span))
     }
 
-    private mutating func read(_ scalar: YAMLScalar, _ rule: RunbookGrammar.RuleID, _ around: Surroundings) {
+    private mutating func read(_ scalar: YAMLScalar, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
         let references = self.grammar.references(of: rule)
         guard !references.isEmpty, !scalar.text.isEmpty else {
             return

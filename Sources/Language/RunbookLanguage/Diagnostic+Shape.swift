@@ -14,7 +14,7 @@ extension Diagnostic {
             message: isNumber ? "'\(text)' has no unit" : "'\(text)' is no duration",
             span: span,
             help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s",
-            slip: self.shortened(text).flatMap { $0 == text ? nil : Slip(written: text, meant: $0) }
+            slip: self.shortened(text).flatMap { $0 == text ? nil : Typo(written: text, meant: $0) }
         )
     }
 
@@ -350,7 +350,7 @@ extension Diagnostic {
             message: problem.message,
             span: span,
             help: problem.help ?? (isUnfinished ? "write what is missing, or take the last operator out" : nil),
-            slip: problem.slip.map { Slip(written: $0.written, meant: $0.meant) }
+            slip: problem.slip.map { Typo(written: $0.written, meant: $0.meant) }
         )
     }
 }

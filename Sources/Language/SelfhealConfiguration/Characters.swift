@@ -47,7 +47,7 @@ enum Characters {
 }
 
 /// Where paths of this machine begin.
-struct LocalFolders: Hashable {
+struct LocalDirectories: Hashable {
     /// The folder of the configuration's file.
     let base: String
     let home: String?

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
+package import Monitoring
 package import RunPlan
 package import RunVocabulary
 package import RunbookSource
@@ -23,7 +23,7 @@ package struct SelfhealConfiguration: Hashable, Sendable {
     /// Whether the person who started a run counts among those who approve it.
     package var requesterMayApprove = false
     /// How `selfheal serve` watches, and what it keeps to.
-    package var watch: WatchSettings
+    package var watch: MonitorSettings
     /// The runbooks that it starts; paths of files, in the order of the file.
     package var watchedRunbooks: [Spanned<String>]
     /// What runbooks leave to the site, in the order of the file; names are distinct.
@@ -53,7 +53,7 @@ package struct SelfhealConfiguration: Hashable, Sendable {
         baseFolder: String,
         leavingOutIncompleteChannels: Bool = false
     ) -> LoadedConfiguration {
-        let folders = LocalFolders(base: baseFolder, home: sources.environment["HOME"])
+        let folders = LocalDirectories(base: baseFolder, home: sources.environment["HOME"])
         var layers = ConfigurationLayers(sources, folders: folders)
         let assembled = layers.assemble(document)
         var loaded = LoadedConfiguration(

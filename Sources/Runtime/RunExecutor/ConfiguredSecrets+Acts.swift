@@ -7,12 +7,12 @@ import RunVocabulary
 
 extension ConfiguredSecrets {
     /// The action with values in the place of all references, and the values that it now holds.
-    func reveal(_ act: Act) throws(Missing) -> (act: Act, used: [Secret<String>]) {
+    func reveal(_ act: Action) throws(Missing) -> (act: Action, used: [Secret<String>]) {
         var used: [Secret<String>] = []
         func text(_ text: String) throws(Missing) -> String {
             try self.reveal(text, used: &used)
         }
-        func variable(_ variable: Act.Variable) throws(Missing) -> Act.Variable {
+        func variable(_ variable: Action.Variable) throws(Missing) -> Action.Variable {
             var variable = variable
             variable.value = try text(variable.value)
             for index in variable.pieces.indices {

@@ -9,7 +9,7 @@ import RunVocabulary
 extension RunDriver.World {
     /// Sends the act with its secrets in it, and takes them out of what comes back.
     func carryOut(
-        _ act: Act,
+        _ act: Action,
         in inventory: Inventory,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -21,7 +21,7 @@ extension RunDriver.World {
         }
     }
 
-    func inquire(_ act: Act, in inventory: Inventory) async -> CommandReport {
+    func inquire(_ act: Action, in inventory: Inventory) async -> CommandReport {
         do throws(ConfiguredSecrets.Missing) {
             let (world, act) = try self.resolvingReferences(in: act)
             return ConfiguredSecrets.withoutReferences(await world.ask(about: act, in: inventory))
@@ -31,7 +31,7 @@ extension RunDriver.World {
     }
 
     /// The action with its configured secrets, and a world that masks them in the reply.
-    private func resolvingReferences(in act: Act) throws(ConfiguredSecrets.Missing) -> (Self, Act) {
+    private func resolvingReferences(in act: Action) throws(ConfiguredSecrets.Missing) -> (Self, Action) {
         let (act, used) = try self.secrets.configured.reveal(act)
         var world = self
         world.secrets = self.secrets.masking(used)
@@ -39,7 +39,7 @@ extension RunDriver.World {
     }
 
     private func send(
-        _ act: Act,
+        _ act: Action,
         in inventory: Inventory,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -67,7 +67,7 @@ extension RunDriver.World {
         }
     }
 
-    private func ask(about act: Act, in inventory: Inventory) async -> CommandReport {
+    private func ask(about act: Action, in inventory: Inventory) async -> CommandReport {
         guard case .success(let revealed) = self.secrets.reveal(act) else {
             return CommandReport(.inDoubt(reason: "a secret that it was sent with is not known to this engine"))
         }

@@ -24,20 +24,20 @@ package struct RunDriver: Sendable {
         package var commands: any CommandRunner
         package var requests: any RequestRunner
         package var probes: any ProbeRunner
-        package var messenger: any Messenger
+        package var messenger: any Notifier
         package var observer: any RunObserver
         package var clock: any WallClock
-        package var secrets: SecretBook
+        package var secrets: RunSecrets
 
         package init(
             log: any RunLog,
             commands: any CommandRunner,
             requests: any RequestRunner = NoRequests(),
             probes: any ProbeRunner,
-            messenger: any Messenger,
+            messenger: any Notifier,
             observer: any RunObserver,
             clock: any WallClock,
-            secrets: SecretBook = SecretBook()
+            secrets: RunSecrets = RunSecrets()
         ) {
             self.log = log
             self.commands = commands

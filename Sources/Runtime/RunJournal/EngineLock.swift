@@ -11,7 +11,7 @@ import Synchronization
 final class EngineLock: Sendable {
     private let descriptor: Mutex<Int32?>
 
-    init(_ folder: StoreFolder) throws(StoreError) {
+    init(_ folder: StoreDirectory) throws(StoreError) {
         let descriptor = open(folder.lock, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
             throw StoreError(.cannotOpen, "cannot open \(folder.lock): \(String(cString: strerror(errno)))")
@@ -58,7 +58,7 @@ final class EngineLock: Sendable {
 }
 
 extension StoreError {
-    fileprivate static func heldByAnotherEngine(_ folder: StoreFolder, pid: Int32?) -> Self {
+    fileprivate static func heldByAnotherEngine(_ folder: StoreDirectory, pid: Int32?) -> Self {
         let owner = pid.map { "process \($0)" } ?? "another process"
         return Self(
             .heldByAnotherEngine(pid: pid),

@@ -44,8 +44,8 @@ final class GroupCommitter: Sendable {
     }
 
     private let database: DatabaseQueue
-    private let log: LogKeeper
-    private let folder: StoreFolder
+    private let log: WALCheckpointer
+    private let folder: StoreDirectory
     private let faults: StoreFaults
     private let inbox = Mutex(Inbox())
     /// Signalled when something has come for the open transaction, or nothing more will.
@@ -53,9 +53,9 @@ final class GroupCommitter: Sendable {
     /// Used on the database's queue only; the mutex says so to the compiler and is never contended.
     private let writer = Mutex(JournalWriter())
 
-    init(_ database: DatabaseQueue, folder: StoreFolder, faults: StoreFaults) {
+    init(_ database: DatabaseQueue, folder: StoreDirectory, faults: StoreFaults) {
         self.database = database
-        self.log = database.inDatabase { LogKeeper($0) }
+        self.log = database.inDatabase { WALCheckpointer($0) }
         self.folder = folder
         self.faults = faults
     }

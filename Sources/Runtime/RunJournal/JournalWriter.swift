@@ -49,7 +49,7 @@ struct JournalWriter {
                 Weight(records: rows.count, bytes: rows.reduce(0) { $0 + $1.body.utf8.count })
             case .answerAlerts(let numbers, _): Weight(records: numbers.count, bytes: 0)
             case .resolveAlerts(let ends, _, _): Weight(records: ends.count, bytes: 0)
-            case .forgetRun: Weight(records: ForgetfulWriter.recordsPerSlice, bytes: 0)
+            case .forgetRun: Weight(records: PruningWriter.recordsPerSlice, bytes: 0)
             case .forgetAlerts, .forgetTombstones: Weight(records: JournalLimits.recordsPerTransaction, bytes: 0)
             }
         }
@@ -94,8 +94,8 @@ struct JournalWriter {
         case .answerAlerts(let numbers, let answer): try AlertInbox.answer(numbers, answer, in: database)
         case .resolveAlerts(let ends, let answer, let areNew):
             areNew(try AlertInbox.resolve(ends, answer, in: database))
-        case .forgetRun(let number, let gone): gone(try ForgetfulWriter.forget(number, in: database))
-        case .forgetTombstones(let moment): try ForgetfulWriter.forgetTombstones(before: moment, in: database)
+        case .forgetRun(let number, let gone): gone(try PruningWriter.forget(number, in: database))
+        case .forgetTombstones(let moment): try PruningWriter.forgetTombstones(before: moment, in: database)
         case .forgetAlerts(let moment): try AlertInbox.forget(before: moment, in: database)
         }
         return nil

@@ -82,7 +82,7 @@ extension RunStore {
             throw .invalid("\(rows.count) alerts in one call; \(JournalLimits.recordsPerAppend) is the limit")
         }
         for row in rows {
-            try WorkCheck.check(row)
+            try WriteValidator.check(row)
         }
         let numbers = Box<Int64?>()
         let writer = try self.writer()
@@ -105,7 +105,7 @@ extension RunStore {
 
     /// Writes down that no run comes of them, and why.
     package func answerAlerts(_ numbers: [Int64], _ answer: String) async throws(StoreError) {
-        try WorkCheck.check(setting: "answer", answer)
+        try WriteValidator.check(setting: "answer", answer)
         try await self.writer().perform(.answerAlerts(numbers, answer))
     }
 
@@ -130,9 +130,9 @@ extension RunStore {
     @discardableResult
     package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) -> [Bool] {
         for row in ends.flatMap(\.known) + ends.compactMap(\.delivery) {
-            try WorkCheck.check(row)
+            try WriteValidator.check(row)
         }
-        try WorkCheck.check(setting: "answer", answer)
+        try WriteValidator.check(setting: "answer", answer)
         let areNew = Box<Bool>()
         try await self.writer().perform(.resolveAlerts(ends, answer) { found in areNew.value.withLock { $0 = found } })
         return areNew.value.withLock { $0 }

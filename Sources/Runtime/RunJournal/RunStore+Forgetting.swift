@@ -5,7 +5,7 @@ import GRDB
 import Synchronization
 
 /// Which runs may be forgotten.
-package struct ForgettingRule: Hashable, Sendable {
+package struct RetentionPolicy: Hashable, Sendable {
     /// Nothing that ended since this moment (milliseconds UTC) is forgotten, whatever else holds.
     package var endedBefore: Int64
     /// Runs that ended before this moment are forgotten; without it age alone forgets nothing.
@@ -21,7 +21,7 @@ package struct ForgettingRule: Hashable, Sendable {
 }
 
 /// What one slice of forgetting did.
-package struct ForgettingSlice: Hashable, Sendable {
+package struct PruneResult: Hashable, Sendable {
     /// The runs of which nothing is left, by their identifiers.
     package var forgotten: [String] = []
     /// Whether there is nothing more to forget.
@@ -42,18 +42,18 @@ package struct ForgettingSlice: Hashable, Sendable {
 /// From the mark on, which is one transaction, nobody is shown the run any more; an engine that ends in between leaves the rest of it, and the
 /// next sweep goes on there. The tombstone says that the run has ended, which whoever tidies hosts up asks about.
 extension RunStore {
-    /// Takes one step, which keeps other writers waiting for no longer than ``ForgetfulWriter/recordsPerSlice`` records take.
-    package func forgetSomeRuns(_ rule: ForgettingRule) async throws(StoreError) -> ForgettingSlice {
+    /// Takes one step, which keeps other writers waiting for no longer than ``PruningWriter/recordsPerSlice`` records take.
+    package func forgetSomeRuns(_ rule: RetentionPolicy) async throws(StoreError) -> PruneResult {
         let writer = try self.writer()
         guard let run = try await self.nextToForget(rule) else {
-            try await writer.perform(.forgetTombstones(before: rule.endedBefore - ForgetfulWriter.tombstoneLife))
+            try await writer.perform(.forgetTombstones(before: rule.endedBefore - PruningWriter.tombstoneLife))
             self.settings?.forget()
-            return ForgettingSlice(isDone: true)
+            return PruneResult(isDone: true)
         }
         let isGone = Flag()
         try await writer.perform(.forgetRun(run.number) { gone in isGone.value.withLock { $0 = gone } })
         self.settings?.forget()
-        return ForgettingSlice(forgotten: isGone.value.withLock { $0 } ? [run.id] : [])
+        return PruneResult(forgotten: isGone.value.withLock { $0 } ? [run.id] : [])
     }
 
     /// How the names of settings begin that are about one run, and are forgotten with it.
@@ -63,7 +63,7 @@ extension RunStore {
 
     /// When a run ended that was forgotten since; nothing for any other.
     package func endOfForgottenRun(_ id: String) async throws(StoreError) -> Int64? {
-        try await self.setting(ForgetfulWriter.tombstone(of: id)).flatMap { Int64($0) }
+        try await self.setting(PruningWriter.tombstone(of: id)).flatMap { Int64($0) }
     }
 
     private struct Candidate: Sendable {
@@ -72,10 +72,10 @@ extension RunStore {
     }
 
     /// What was begun first, then the oldest that the rule fits.
-    private func nextToForget(_ rule: ForgettingRule) async throws(StoreError) -> Candidate? {
+    private func nextToForget(_ rule: RetentionPolicy) async throws(StoreError) -> Candidate? {
         try await self.read { database in
             let marked = "SELECT number, id FROM run WHERE state = ? ORDER BY number LIMIT 1"
-            if let row = try Row.fetchOne(database, sql: marked, arguments: [ForgetfulWriter.mark]) {
+            if let row = try Row.fetchOne(database, sql: marked, arguments: [PruningWriter.mark]) {
                 return Candidate(number: row[0], id: row[1])
             }
             // The newest that is one too many.
@@ -104,7 +104,7 @@ extension RunStore {
 }
 
 /// Forgetting, as the writer sees it.
-enum ForgetfulWriter {
+enum PruningWriter {
     /// The state of a run that is being forgotten.
     static let mark = "forgotten"
     /// Records that are deleted in one transaction.

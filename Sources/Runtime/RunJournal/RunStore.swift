@@ -28,12 +28,12 @@ package final class RunStore: Sendable {
     let gate = ReaderGate()
     /// Only an engine may trust what it remembers: a reader stands beside one that writes.
     let settings: SettingCache?
-    let absentStates: AbsentStates?
+    let absentStates: EmptyStateCache?
     let committer: GroupCommitter?
     private let lock: EngineLock?
 
     private init(
-        _ folder: StoreFolder,
+        _ folder: StoreDirectory,
         mode: Mode,
         term: UInt64,
         reader: DatabaseQueue,
@@ -47,7 +47,7 @@ package final class RunStore: Sendable {
         self.committer = committer
         self.lock = lock
         self.settings = committer == nil ? nil : SettingCache()
-        self.absentStates = committer == nil ? nil : AbsentStates()
+        self.absentStates = committer == nil ? nil : EmptyStateCache()
     }
 
     deinit {
@@ -63,14 +63,14 @@ package final class RunStore: Sendable {
         mode: Mode,
         faults: StoreFaults = StoreFaults()
     ) throws(StoreError) -> RunStore {
-        let folder = StoreFolder(path: path)
+        let folder = StoreDirectory(path: path)
         switch mode {
         case .engine: return try self.openEngine(folder, faults: faults)
         case .readOnly: return try self.openReader(folder)
         }
     }
 
-    private static func openEngine(_ folder: StoreFolder, faults: StoreFaults) throws(StoreError) -> RunStore {
+    private static func openEngine(_ folder: StoreDirectory, faults: StoreFaults) throws(StoreError) -> RunStore {
         try folder.prepare()
         let lock = try EngineLock(folder)
         try folder.createDatabase()
@@ -90,7 +90,7 @@ package final class RunStore: Sendable {
         }
     }
 
-    private static func openReader(_ folder: StoreFolder) throws(StoreError) -> RunStore {
+    private static func openReader(_ folder: StoreDirectory) throws(StoreError) -> RunStore {
         try folder.inspect()
         guard folder.hasDatabase else {
             throw StoreError(.noStore, "there is no store in \(folder.path); an engine creates it when it starts")
@@ -137,10 +137,10 @@ extension RunStore {
         answering alert: Int64? = nil,
         settings: [StoreSetting] = []
     ) async throws(StoreError) {
-        try WorkCheck.check(row)
-        try WorkCheck.check(first, of: row.summary.id)
+        try WriteValidator.check(row)
+        try WriteValidator.check(first, of: row.summary.id)
         for setting in settings {
-            try WorkCheck.check(setting: setting.key, setting.value)
+            try WriteValidator.check(setting: setting.key, setting.value)
         }
         self.absentStates?.remove(row.summary.state)
         defer { self.absentStates?.remove(row.summary.state) }
@@ -157,9 +157,9 @@ extension RunStore {
         guard let run = batch.first?.run ?? runUpdate?.run else {
             return
         }
-        try WorkCheck.check(batch, of: run)
+        try WriteValidator.check(batch, of: run)
         if let runUpdate {
-            try WorkCheck.check(runUpdate, of: run)
+            try WriteValidator.check(runUpdate, of: run)
         }
         self.absentStates?.remove(runUpdate?.state)
         defer { self.absentStates?.remove(runUpdate?.state) }
@@ -168,7 +168,7 @@ extension RunStore {
 
     /// Keeps a value that outlives restarts, such as the kill switch.
     package func setSetting(_ key: String, to value: String) async throws(StoreError) {
-        try WorkCheck.check(setting: key, value)
+        try WriteValidator.check(setting: key, value)
         try await self.writer().perform(.setSetting(key: key, value: value))
         self.settings?.change([StoreSetting(key: key, value: value)])
     }

@@ -61,9 +61,13 @@ package enum RunState: String, Hashable, Sendable, CaseIterable {
 /// and never will, and everything that cannot be told is `inDoubt`.
 package protocol CommandRunner: Sendable {
     /// Carries the command out and answers when it has ended.
-    func run(_ act: Act, on node: Node?, onOutput: @escaping @Sendable (CommandOutput) -> Void) async -> CommandReport
+    func run(
+        _ act: Action,
+        on node: Node?,
+        onOutput: @escaping @Sendable (CommandOutput) -> Void
+    ) async -> CommandReport
     /// Finds out what became of a command that began in an earlier life; waits for it when it still runs.
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport
     /// Ends the command and everything in its session; the answer comes as the report of `run` or `inquire`.
     func stop(_ effect: EffectID) async
 }
@@ -83,7 +87,7 @@ package struct CommandOutput: Hashable, Sendable {
 /// Looks, and changes nothing.
 package protocol ProbeRunner: Sendable {
     /// One report for each target, in the order of the targets; a target that could not be asked has its problem in the report.
-    func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport]
+    func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport]
     /// The facts of nodes, each by all of its monitors.
     func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport]
     /// The facts of one node by the monitor of this name; within its own time if no other is given.
@@ -111,7 +115,7 @@ extension ProbeRunner {
 }
 
 /// Tells people.
-package protocol Messenger: Sendable {
+package protocol Notifier: Sendable {
     /// One delivery for each channel of the notice.
     func tell(_ notice: Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery]
 }

@@ -10,11 +10,11 @@ package import RunVocabulary
 /// byte of it can have been acted upon, `inDoubt` whenever the other side may have acted and the act changes the world. A request that only
 /// reads, or is safe to repeat, and was not answered has ended with the status 0.
 package protocol RequestRunner: Sendable {
-    func send(_ act: Act) async -> CommandReport
+    func send(_ act: Action) async -> CommandReport
     /// Finds out what became of a request that was sent in an earlier life.
     ///
     /// There is no receipt to ask for: only what may be repeated, or has an idempotency key, is sent again.
-    func inquire(_ act: Act) async -> CommandReport
+    func inquire(_ act: Action) async -> CommandReport
     /// Ends the request, if it is one that is under way; the answer comes as the report of `send` or `inquire`.
     ///
     /// - Returns: whether it was.
@@ -25,11 +25,11 @@ package protocol RequestRunner: Sendable {
 package struct NoRequests: RequestRunner {
     package init() {}
 
-    package func send(_ act: Act) async -> CommandReport {
+    package func send(_ act: Action) async -> CommandReport {
         CommandReport(.notSent(reason: "this engine sends no requests"))
     }
 
-    package func inquire(_ act: Act) async -> CommandReport {
+    package func inquire(_ act: Action) async -> CommandReport {
         CommandReport(.inDoubt(reason: "this engine sends no requests"))
     }
 

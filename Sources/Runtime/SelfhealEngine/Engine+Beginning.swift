@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import HostCommands
+import Monitoring
 import RunJournal
 package import RunPlan
 package import RunPorts
@@ -40,7 +40,7 @@ extension Engine {
             term: Term(self.store.term),
             of: self.supervisor
         )
-        let founding = StoreLog.Founding(
+        let founding = StoreLog.NewRun(
             row: try self.row(of: binding, source),
             alert: alert,
             settings: pin.map { [$0.setting(of: binding.run)] } ?? [],

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import ControlSocket
 import CurlTransfer
 package import HTTPRequests
 package import HostCommands
 package import LiveProbes
+import Monitoring
 package import Notifications
 import Probes
 import RunCore
@@ -36,8 +36,8 @@ package final class Engine: Sendable {
     /// What may be changed while the engine works.
     fileprivate struct Settings {
         var configuration: SelfhealConfiguration
-        var desk: OperatorDesk
-        var messenger: ChannelMessenger
+        var desk: OperatorService
+        var messenger: ChannelNotifier
     }
 
     private let settings: Mutex<Settings>
@@ -47,15 +47,15 @@ package final class Engine: Sendable {
     private let transfer: CurlTransfer
     private let requests: RequestLedger
     let supervisor: LocalSupervisor
-    let locks: LockKeeper
-    let freezes: FreezeKeeper
+    let locks: LockManager
+    let freezes: FreezeStore
     /// What all runs together have changed, and are taking down.
     private let ledger = SharedLedger()
-    private let commonTexts = CommonTexts()
+    private let commonTexts = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
     /// The watch, where this engine has one.
-    let watch: Mutex<AttachedWatch?> = Mutex(nil)
+    let watch: Mutex<AttachedDaemon?> = Mutex(nil)
     /// The log, where this engine keeps one.
     let log: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
@@ -104,8 +104,8 @@ package final class Engine: Sendable {
         } catch {
             throw EngineError("\(error)")
         }
-        self.locks = LockKeeper(store: self.store) { SystemWallClock().now }
-        self.freezes = FreezeKeeper(store: self.store)
+        self.locks = LockManager(store: self.store) { SystemWallClock().now }
+        self.freezes = FreezeStore(store: self.store)
         self.transfer = CurlTransfer()
         self.requests = RequestLedger(storeFolder: configuration.storeFolder)
         self.supervisor = LocalSupervisor(environment: LocalEnvironment(without: configuration.variables))
@@ -116,11 +116,11 @@ package final class Engine: Sendable {
         self.settings.withLock { $0.configuration }
     }
 
-    package var desk: OperatorDesk {
+    package var desk: OperatorService {
         self.settings.withLock { $0.desk }
     }
 
-    var messenger: ChannelMessenger {
+    var messenger: ChannelNotifier {
         self.settings.withLock { $0.messenger }
     }
 
@@ -308,7 +308,7 @@ package final class Engine: Sendable {
 
     func carryOut(
         _ binding: RunBinding,
-        secrets: SecretBook,
+        secrets: RunSecrets,
         isFresh: Bool,
         refusal: String?,
         log: StoreLog,
@@ -381,7 +381,7 @@ package final class Engine: Sendable {
     }
 
     /// Reads the recent changes of earlier engines once, and only if a limit needs them.
-    func completeLedger(for limits: TouchLimits) async throws {
+    func completeLedger(for limits: BlastRadiusLimits) async throws {
         if let window = limits.together?.window, !self.ledger.isComplete {
             self.ledger.add(try await self.store.lastChanges(within: window, before: self.clock.now), completing: true)
         }
@@ -414,7 +414,8 @@ package final class Engine: Sendable {
         let answer: OperatorAnswer
         do {
             let body = try JSON(parsing: request.body)
-            if let request: HandRequest = try? JSONDecoding.decode(from: body), case .carryOut(let order) = request {
+            if let request: StartRunRequest = try? JSONDecoding.decode(from: body), case .carryOut(let order) = request
+            {
                 return await self.carryOut(order, for: peer)
             }
             if let request: LogRequest = try? JSONDecoding.decode(from: body) {
@@ -446,8 +447,8 @@ extension Engine.Settings {
     fileprivate init(_ configuration: SelfhealConfiguration, over transfer: CurlTransfer) throws(EngineError) {
         self.init(
             configuration: configuration,
-            desk: OperatorDesk(configuration: configuration),
-            messenger: ChannelMessenger(
+            desk: OperatorService(configuration: configuration),
+            messenger: ChannelNotifier(
                 service: NotificationService(directory: try configuration.directory(over: transfer))
             )
         )
@@ -457,8 +458,8 @@ extension Engine.Settings {
 /// A run that this engine drives.
 private struct DrivenRun: ReachableRun {
     let handle: RunDriver.Handle
-    let locks: LockKeeper
-    let watch: AttachedWatch?
+    let locks: LockManager
+    let watch: AttachedDaemon?
 
     var id: RunID {
         self.handle.run

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
 package import CronCalendar
 import Glibc
+package import Monitoring
 package import RunPlan
 
 /// The system's database of time zones.
@@ -25,7 +25,7 @@ package enum SystemZones {
     }
 
     /// The zones that these runbooks and windows go by; one that cannot be read is left out, and whoever needs it does without.
-    package static func book(for plans: [Plan], _ settings: WatchSettings) -> [String: ZoneRules] {
+    package static func book(for plans: [Plan], _ settings: MonitorSettings) -> [String: ZoneRules] {
         let times = plans.flatMap { $0.alerts ?? [] }.filter { $0.kind == .cron }
         let names = Set(times.map(\.timezone) + settings.maintenance.map(\.timezone))
         return Dictionary(

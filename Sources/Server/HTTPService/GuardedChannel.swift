@@ -36,7 +36,7 @@ struct GuardedChannel: HTTPChannelHandler {
     func setup(
         channel: any Channel,
         logger: Logger
-    ) -> EventLoopFuture<Arrival> {
+    ) -> EventLoopFuture<PendingClient> {
         self.connections.add(channel)
         return channel.eventLoop.makeCompletedFuture {
             var parser = NIOHTTPDecoderLimitConfiguration()
@@ -53,7 +53,7 @@ struct GuardedChannel: HTTPChannelHandler {
             )
             try pipeline.addHandler(ConnectionGuard(self.limits, self.hooks, self.connections))
             try pipeline.addHandler(HTTP1ToHTTPServerCodec(secure: false))
-            return Arrival(
+            return PendingClient(
                 try NIOAsyncChannel(
                     wrappingChannelSynchronously: channel,
                     configuration: .init(isOutboundHalfClosureEnabled: true)
@@ -62,7 +62,7 @@ struct GuardedChannel: HTTPChannelHandler {
         }
     }
 
-    func handle(value: Arrival, logger: Logger) async {
+    func handle(value: PendingClient, logger: Logger) async {
         await self.handleHTTP(asyncChannel: value.take(), logger: logger)
     }
 
@@ -96,7 +96,7 @@ extension HTTPAnswer {
 /// A client that has connected, until somebody serves it.
 ///
 /// When the server ends first, nobody will, and NIO ends the whole process for a channel that is let go unclosed: so it is closed here.
-final class Arrival: ServerChildChannelValue {
+final class PendingClient: ServerChildChannelValue {
     typealias Client = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
 
     var channel: any Channel { self.client.channel }

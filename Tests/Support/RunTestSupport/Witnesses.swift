@@ -8,7 +8,7 @@ package import RunVocabulary
 import Synchronization
 
 /// Takes every notice, on every channel.
-package final class PretendMessenger: Messenger {
+package final class FakeNotifier: Notifier {
     private let state: Mutex<[Notice]> = Mutex([])
 
     package init() {}
@@ -22,7 +22,7 @@ package final class PretendMessenger: Messenger {
 }
 
 /// Remembers what a run showed, and lets a test wait for it.
-package final class Witness: RunObserver {
+package final class RecordingObserver: RunObserver {
     private struct State {
         var events: [RunEvent] = []
         var effects: [RunEffect] = []

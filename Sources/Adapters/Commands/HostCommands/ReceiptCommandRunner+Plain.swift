@@ -10,7 +10,7 @@ import Synchronization
 
 /// Commands without a receipt: one that is not seen to end is in doubt.
 extension ReceiptCommandRunner {
-    func runUnguarded(_ act: Act, on node: Node?) async -> CommandReport {
+    func runUnguarded(_ act: Action, on node: Node?) async -> CommandReport {
         let place: Place
         do {
             place = self.place(try self.place(of: node), for: act)
@@ -36,7 +36,7 @@ extension ReceiptCommandRunner {
     ///
     /// - Returns: `nil` if the host refused for another reason, or the command needs its receipt.
     func runWithoutReceipt(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         after refusal: ReceiptRefusal?,
         onOutput: @Sendable (CommandOutput) -> Void
@@ -53,17 +53,17 @@ extension ReceiptCommandRunner {
     }
 
     /// Whether this engine or an earlier one decided to send the command without a receipt.
-    func wasSentWithoutReceipt(_ act: Act) async throws -> Bool {
+    func wasSentWithoutReceipt(_ act: Action) async throws -> Bool {
         guard Self.mayRunWithoutReceipt(act) else { return false }
         return try await self.memory.incarnation(at: Self.missingReceiptKey(act)) != nil
     }
 
-    private static func mayRunWithoutReceipt(_ act: Act) -> Bool {
+    private static func mayRunWithoutReceipt(_ act: Action) -> Bool {
         act.repeating == .safe || !act.effectClass.changesTheWorld
     }
 
     /// Part of stored setting keys, so it must keep its wording.
-    private static func missingReceiptKey(_ act: Act) -> String {
+    private static func missingReceiptKey(_ act: Action) -> String {
         "receipt of \(act.effect.text)"
     }
 }

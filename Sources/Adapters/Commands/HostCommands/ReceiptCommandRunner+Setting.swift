@@ -39,7 +39,7 @@ extension ReceiptCommandRunner {
         return LoginFailure(status: status, output: [], errors: errors).refusalToBecome(at: place)
     }
 
-    static func parts(of act: Act) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
+    static func parts(of act: Action) -> (words: [ShellWord], environment: [ReceiptCommand.Variable]) {
         let setting = act.setting.environment.map { ReceiptCommand.Variable(name: $0.name, value: ShellWord($0.value)) }
         switch act.command {
         case .arguments(let arguments):

@@ -5,7 +5,7 @@ import CommandReceipts
 package import RunVocabulary
 
 /// Knows which receipts nobody will ask for, and when a place was last looked through for them.
-package protocol SweepBook: Sendable {
+package protocol SweepRecords: Sendable {
     /// When a place was last looked through; nothing where that is not known.
     func lastSweep(at place: String) async throws -> Instant?
     func noteSweep(at place: String, _ moment: Instant) async throws
@@ -40,7 +40,7 @@ extension ReceiptCommandRunner {
     ///
     /// - Returns: how many receipts went.
     @discardableResult
-    package func sweep(by book: any SweepBook, within patience: Duration) async -> Int {
+    package func sweep(by book: any SweepRecords, within patience: Duration) async -> Int {
         await withTaskGroup(of: Int?.self) { group in
             group.addTask {
                 await self.sweepAll(book)
@@ -54,7 +54,7 @@ extension ReceiptCommandRunner {
         }
     }
 
-    private func sweepAll(_ book: any SweepBook) async -> Int {
+    private func sweepAll(_ book: any SweepRecords) async -> Int {
         await withTaskGroup(of: Int.self) { group in
             var removed = 0
             for (number, opened) in self.openedPlaces.enumerated() {
@@ -72,7 +72,7 @@ extension ReceiptCommandRunner {
         }
     }
 
-    private func sweep(_ place: Place, _ incarnation: StoreIncarnation, _ book: any SweepBook) async throws -> Int {
+    private func sweep(_ place: Place, _ incarnation: StoreIncarnation, _ book: any SweepRecords) async throws -> Int {
         let now = self.now()
         guard let last = try await book.lastSweep(at: place.name) else {
             // What is new here cannot be old yet.

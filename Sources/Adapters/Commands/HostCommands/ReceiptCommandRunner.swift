@@ -19,7 +19,7 @@ package final class ReceiptCommandRunner: CommandRunner {
 
     /// What is known of a command that is under way.
     struct Flight {
-        var act: Act
+        var act: Action
         var node: Node?
         /// What waits for its end.
         var task: Task<CommandReport, Never>?
@@ -45,9 +45,9 @@ package final class ReceiptCommandRunner: CommandRunner {
     private let localFolder: String
     private let supervisor: LocalSupervisor
     let memory: any IncarnationMemory
-    let patience: Patience
+    let patience: RetrySettings
     let now: @Sendable () -> Instant
-    private let objection: @Sendable (Act) -> String?
+    private let objection: @Sendable (Action) -> String?
     let state = Mutex(State())
 
     /// Sends nothing yet.
@@ -63,8 +63,8 @@ package final class ReceiptCommandRunner: CommandRunner {
         supervisor: LocalSupervisor = LocalSupervisor(),
         memory: any IncarnationMemory,
         now: @escaping @Sendable () -> Instant = { SystemWallClock().now },
-        patience: Patience = Patience(),
-        objection: @escaping @Sendable (Act) -> String? = { _ in nil }
+        patience: RetrySettings = RetrySettings(),
+        objection: @escaping @Sendable (Action) -> String? = { _ in nil }
     ) {
         self.objection = objection
         self.now = now
@@ -80,7 +80,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     // MARK: Port
 
     package func run(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -96,7 +96,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// Waits in a task of its own, which a stop that finds out more, or nothing at all, can end.
-    private func wait(for act: Act, _ body: @escaping @Sendable () async -> CommandReport) async -> CommandReport {
+    private func wait(for act: Action, _ body: @escaping @Sendable () async -> CommandReport) async -> CommandReport {
         let task = Task.immediate { await body() }
         let isStopAsked = self.state.withLock { state in
             state.flights[act.effect]?.task = task
@@ -118,7 +118,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     private func runGuarded(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
@@ -154,7 +154,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// The place as an act is started there.
-    func place(_ place: Place, for act: Act) -> Place {
+    func place(_ place: Place, for act: Action) -> Place {
         var place = place
         place.transport = place.transport.heeding { [objection = self.objection] in objection(act) }
         return place
@@ -189,7 +189,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    package func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+    package func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         let wasStopped = self.register(act, on: node)
         defer { self.forget(act.effect) }
         let noReceipt = CommandReport(.inDoubt(reason: "the engine ended while it ran, and it leaves no receipt"))
@@ -245,7 +245,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     /// Tries until the host says that nothing of the command is left, the command has ended, or patience has.
     ///
     /// - Returns: what is known then; nothing when the command has ended meanwhile.
-    private func stopGuarded(_ act: Act, on node: Node?) async -> CommandReport? {
+    private func stopGuarded(_ act: Action, on node: Node?) async -> CommandReport? {
         let end = ContinuousClock.now + self.patience.stop
         var pause = Backoff(longest: .seconds(5))
         var last = "the host did not answer"
@@ -269,7 +269,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         return self.isUnderWay(act.effect) ? .inDoubtAfterStop(last) : nil
     }
 
-    private func tellToStop(_ act: Act, on node: Node?, until end: ContinuousClock.Instant) async -> Spoken {
+    private func tellToStop(_ act: Action, on node: Node?, until end: ContinuousClock.Instant) async -> Spoken {
         do {
             let place = try self.place(of: node)
             let pin = try await self.pin(at: place)
@@ -295,7 +295,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// - Returns: whether somebody wanted it stopped before it was under way.
-    private func register(_ act: Act, on node: Node?) -> Bool {
+    private func register(_ act: Action, on node: Node?) -> Bool {
         self.state.withLock { state in
             state.flights[act.effect] = Flight(act: act, node: node, hasReceipt: act.repeating != .never)
             return state.stoppedEarly.remove(act.effect) != nil
@@ -323,7 +323,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     ///
     /// The question seals: a "never" is made final on the host, because a start may still be on its way, be it that of an engine that is gone or
     /// our own over a connection that was lost.
-    private func follow(_ act: Act, at place: Place) async -> CommandReport {
+    private func follow(_ act: Action, at place: Place) async -> CommandReport {
         let clock = ContinuousClock()
         var pause = Backoff(longest: .seconds(4))
         var isRunning = false
@@ -363,7 +363,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         return CommandReport(.inDoubt(reason: "the host could not be asked in time: \(last)"))
     }
 
-    private func askOnce(_ act: Act, at place: Place, attaching: Bool, until: Duration) async -> Spoken {
+    private func askOnce(_ act: Action, at place: Place, attaching: Bool, until: Duration) async -> Spoken {
         do {
             let pin = try await self.pin(at: place)
             let wrapper = try self.wrapper(at: place, incarnation: pin?.incarnation)
@@ -388,7 +388,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// How long ago it began at most; nothing when the clock was set back since and cannot tell.
-    private func age(of act: Act) -> Duration? {
+    private func age(of act: Action) -> Duration? {
         let now = self.now()
         return now < act.askedAt ? nil : now.elapsed(since: act.askedAt).duration
     }
@@ -441,7 +441,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         )
     }
 
-    private func command(for act: Act) throws(ReceiptError) -> ReceiptCommand {
+    private func command(for act: Action) throws(ReceiptError) -> ReceiptCommand {
         let (words, environment) = Self.parts(of: act)
         return ReceiptCommand(
             id: try ReceiptID(act.effect.text),
@@ -457,7 +457,7 @@ package final class ReceiptCommandRunner: CommandRunner {
     }
 
     /// How much of either end of a stream is kept; between the two stands a line that says so.
-    static func share(of act: Act) -> Int {
+    static func share(of act: Action) -> Int {
         max(act.outputLimit - CommandReport.gap.utf8.count, 0) / 2
     }
 

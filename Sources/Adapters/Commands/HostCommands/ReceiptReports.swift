@@ -105,7 +105,7 @@ extension ReceiptDoubt {
 
 extension ReceiptCommandRunner {
     /// How long hosts are waited for.
-    package struct Patience: Sendable {
+    package struct RetrySettings: Sendable {
         /// How long past the command's own time the host may take to answer, connecting included.
         package var slack = Duration.seconds(20)
         /// How long a command on the engine's own machine may take to begin; past it something on its way hangs, as a mount does whose server is gone.

@@ -10,10 +10,10 @@ import RunVocabulary
 ///
 /// What the host's own files say (`/etc/hosts`) is not asked, and no search domain is appended: the name is whole.
 extension LiveProbeRunner {
-    func askDNS(_ asked: DNSQuestion<String>, _ timeout: Milliseconds) async -> [String: Fact] {
-        let question: NameQuestion
-        do throws(NameQuestion.Malformed) {
-            question = try NameQuestion(name: asked.name, type: asked.type, id: .random(in: 0...UInt16.max))
+    func askDNS(_ asked: DNSProbeSpec<String>, _ timeout: Milliseconds) async -> [String: Fact] {
+        let question: DNSQuery
+        do throws(DNSQuery.Malformed) {
+            question = try DNSQuery(name: asked.name, type: asked.type, id: .random(in: 0...UInt16.max))
         } catch {
             return ["problem": .string(error.message)]
         }
@@ -35,8 +35,8 @@ extension LiveProbeRunner {
 
     /// The first server that knows is believed; each of those that are left gets its share of the time that is left.
     private func ask(
-        _ question: NameQuestion,
-        named asked: DNSQuestion<String>,
+        _ question: DNSQuery,
+        named asked: DNSProbeSpec<String>,
         of servers: [HostAndPort],
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
@@ -78,7 +78,7 @@ extension LiveProbeRunner {
         return facts
     }
 
-    private static func problem(_ answer: NameQuestion.Answer, _ asked: DNSQuestion<String>) -> String {
+    private static func problem(_ answer: DNSQuery.Answer, _ asked: DNSProbeSpec<String>) -> String {
         if answer.code == 3 { return "there is no name '\(asked.name)'" }
         return answer.addresses.isEmpty ? "'\(asked.name)' has no address of type \(asked.type.rawValue)" : ""
     }

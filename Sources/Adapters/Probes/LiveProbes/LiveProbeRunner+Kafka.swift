@@ -11,7 +11,7 @@ import SystemIO
 
 extension LiveProbeRunner {
     func askKafka(
-        _ questions: [RunPlan.KafkaQuestion],
+        _ questions: [RunPlan.KafkaProbeSpec],
         of node: Node,
         in inventory: Inventory,
         _ timeout: Milliseconds
@@ -25,7 +25,7 @@ extension LiveProbeRunner {
         } catch {
             return ["problem": .string("the password for Kafka is not to be had: \(error.message)")]
         }
-        let asked = Set(questions.compactMap { ProbeKafka.KafkaQuestion(rawValue: $0.rawValue) })
+        let asked = Set(questions.compactMap { ProbeKafka.KafkaProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now
         var facts = await probe.ask(asked, using: self.prober).facts
         facts["latency"] = .span(Milliseconds(ContinuousClock.now - start))
@@ -41,7 +41,7 @@ extension LiveProbeRunner {
     /// Nothing for a node without a port `broker`.
     private func probe(
         of node: Node,
-        asking questions: [RunPlan.KafkaQuestion],
+        asking questions: [RunPlan.KafkaProbeSpec],
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) throws(SecretReading.Problem) -> KafkaProbe? {

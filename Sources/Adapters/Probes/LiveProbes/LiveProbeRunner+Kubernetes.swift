@@ -12,14 +12,14 @@ extension LiveProbeRunner {
     private static let podsBodyLimit = 16 << 20
 
     func askKubernetes(
-        _ asked: KubernetesQuestion<String>,
+        _ asked: KubernetesProbeSpec<String>,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let access = inventory.kubernetes else {
             return ["problem": .string("the configuration does not say where the API is: kubernetes: { url: … }")]
         }
-        for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesQuestion<String>.isName(name) {
+        for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesProbeSpec<String>.isName(name) {
             return ["problem": .string("Kubernetes has nothing that is called '\(name)'")]
         }
         var used: [Secret<String>] = []
@@ -97,7 +97,7 @@ struct KubernetesAnswer {
 
     let facts: [String: Fact]
 
-    init(_ asked: KubernetesQuestion<String>, _ status: Int, _ json: JSON) {
+    init(_ asked: KubernetesProbeSpec<String>, _ status: Int, _ json: JSON) {
         switch json["kind"]?.stringValue {
         case "Status": self.facts = Self.refusal(asked, status, json)
         case "Pod":
@@ -114,7 +114,7 @@ struct KubernetesAnswer {
     }
 
     /// That there is no such pod is an answer; all other refusals say nothing of it.
-    private static func refusal(_ asked: KubernetesQuestion<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
+    private static func refusal(_ asked: KubernetesProbeSpec<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
         let details = json["details"]
         if status == 404, json["reason"]?.stringValue == "NotFound", let name = asked.pod,
             details?["kind"]?.stringValue == "pods", details?["name"]?.stringValue == name
@@ -129,7 +129,7 @@ struct KubernetesAnswer {
         return ["problem": .string(MetricText.cut("\(reason): \(json["message"]?.stringValue ?? "no reason given")"))]
     }
 
-    private static func list(_ asked: KubernetesQuestion<String>, _ json: JSON) -> [String: Fact] {
+    private static func list(_ asked: KubernetesProbeSpec<String>, _ json: JSON) -> [String: Fact] {
         guard asked.pod == nil, let items = json["items"]?.arrayValue else {
             return ["problem": .string("the answer is no list of the pods that were asked for")]
         }

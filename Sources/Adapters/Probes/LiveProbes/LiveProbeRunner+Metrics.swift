@@ -8,7 +8,7 @@ import RunVocabulary
 /// Numbers of Prometheus, and of Java through Jolokia: both answer over HTTP in JSON.
 extension LiveProbeRunner {
     func askPrometheus(
-        _ asked: PrometheusQuestion<String>,
+        _ asked: PrometheusProbeSpec<String>,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
@@ -20,7 +20,7 @@ extension LiveProbeRunner {
     }
 
     func askJMX(
-        _ asked: JMXQuestion<String>,
+        _ asked: JMXProbeSpec<String>,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds

@@ -13,7 +13,7 @@ extension LiveProbeRunner {
     private static let quotingFacts = ["problem", "body", "text", "stdout", "stderr"]
 
     func ask(
-        _ question: ProbeOrder.Question,
+        _ question: ProbeRequest.Question,
         revealing secrets: ConfiguredSecrets,
         of node: Node?,
         in inventory: Inventory,
@@ -40,7 +40,7 @@ extension LiveProbeRunner {
         _ facts: [String: Fact],
         by monitor: NodeMonitor,
         about node: Node,
-        asking question: ProbeOrder.Question
+        asking question: ProbeRequest.Question
     ) -> [String: Fact] {
         var monitor = monitor
         var used: [Secret<String>] = []
@@ -59,7 +59,7 @@ extension LiveProbeRunner {
         guard !secrets.isEmpty else {
             return facts
         }
-        let book = SecretBook(masking: secrets)
+        let book = RunSecrets(masking: secrets)
         var facts = facts
         for name in self.quotingFacts {
             facts[name] = facts[name].map { book.mask($0) }
@@ -68,7 +68,7 @@ extension LiveProbeRunner {
     }
 }
 
-extension ProbeOrder.Question {
+extension ProbeRequest.Question {
     fileprivate func mapTexts(_ transform: (String) -> String) -> Self {
         switch self {
         case .tcp, .zookeeper, .kafka: self

@@ -9,7 +9,7 @@ import SystemIO
 /// Handshakes, and what certificates say.
 extension LiveProbeRunner {
     func askTLS(
-        _ asked: TLSQuestion<String>,
+        _ asked: TLSProbeSpec<String>,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds

@@ -38,7 +38,7 @@ extension LiveProbeRunner {
     func seenByOthers(
         _ facts: [String: Fact],
         of node: Node,
-        asking question: ProbeOrder.Question,
+        asking question: ProbeRequest.Question,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
@@ -107,7 +107,7 @@ extension LiveProbeRunner {
     }
 }
 
-extension ProbeOrder.Question {
+extension ProbeRequest.Question {
     /// The port of the node itself that it asks.
     fileprivate func port(of node: Node) -> UInt16? {
         let name: String? =

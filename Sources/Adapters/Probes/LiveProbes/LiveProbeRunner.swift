@@ -58,7 +58,7 @@ package struct LiveProbeRunner: ProbeRunner {
 
     package var executor: (any TaskExecutor)? { self.prober.executor }
 
-    package func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+    package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         guard !order.targets.isEmpty else {
             let facts = await self.ask(order.question, revealing: self.secrets, of: nil, in: inventory, order.timeout)
             return [ProbeReport(target: nil, facts: facts)]
@@ -107,7 +107,7 @@ package struct LiveProbeRunner: ProbeRunner {
     // MARK: Questions
 
     func ask(
-        _ question: ProbeOrder.Question,
+        _ question: ProbeRequest.Question,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds
@@ -200,7 +200,7 @@ package struct LiveProbeRunner: ProbeRunner {
     // MARK: ZooKeeper
 
     private func askZooKeeper(
-        _ questions: [RunPlan.ZooKeeperQuestion],
+        _ questions: [RunPlan.ZooKeeperProbeSpec],
         of node: Node,
         in inventory: Inventory,
         _ timeout: Milliseconds
@@ -208,7 +208,7 @@ package struct LiveProbeRunner: ProbeRunner {
         guard let probe = ZooKeeperProbe(of: node, in: inventory, timeout: timeout) else {
             return ["problem": .string("\(node.name) has no port 'client'")]
         }
-        let asked = Set(questions.compactMap { ProbeZooKeeper.ZooKeeperQuestion(rawValue: $0.rawValue) })
+        let asked = Set(questions.compactMap { ProbeZooKeeper.ZooKeeperProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now
         var answers: ZooKeeperAnswers
         let latency: Milliseconds

@@ -16,8 +16,8 @@ extension KafkaProbe {
     static let accessCheckName = "__selfheal_access_check"
 
     func takeReplication(
-        _ questions: Set<KafkaQuestion>,
-        _ council: ClusterCouncil,
+        _ questions: Set<KafkaProbeSpec>,
+        _ council: MetadataCrossCheck,
         _ quorum: QuorumState?,
         over connection: inout KafkaConnection,
         into report: inout KafkaReport
@@ -76,7 +76,7 @@ extension KafkaProbe {
     ///
     /// In ZooKeeper mode only the controller knows; a KRaft broker forwards the request to the leader.
     private func moves(
-        _ council: ClusterCouncil,
+        _ council: MetadataCrossCheck,
         _ quorum: QuorumState?,
         _ hasZooKeeperQuorum: Bool?
     ) async -> Result<[TopicPartition: Int32], KafkaProblem>? {
@@ -111,7 +111,7 @@ extension KafkaProbe {
     /// ZooKeeper has a quorum. A broker has eight of them by default.
     private func minimums(
         of topics: [MetadataRequest.Topic],
-        _ council: ClusterCouncil,
+        _ council: MetadataCrossCheck,
         _ quorum: QuorumState?,
         _ hasZooKeeperQuorum: Bool?
     ) async -> Result<[String: Int32], KafkaProblem> {
@@ -190,7 +190,7 @@ extension KafkaReport {
     fileprivate mutating func count(
         _ topics: [MetadataRequest.Topic],
         minimums: [String: Int32],
-        for questions: Set<KafkaQuestion>
+        for questions: Set<KafkaProbeSpec>
     ) {
         var (atMinimum, underMinimum, kept, needAll) = (0, 0, 0, 0)
         for topic in topics {

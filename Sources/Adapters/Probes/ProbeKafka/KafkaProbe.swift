@@ -19,7 +19,7 @@ package struct KafkaEndpoint: Hashable, Sendable {
 }
 
 /// What can be asked about one broker.
-package enum KafkaQuestion: String, CaseIterable, Hashable, Sendable {
+package enum KafkaProbeSpec: String, CaseIterable, Hashable, Sendable {
     /// Who is alive and who is the controller.
     case metadata
     /// How partitions are.
@@ -73,7 +73,7 @@ package struct KafkaProbe: Sendable {
         self.locate = locate
     }
 
-    package func ask(_ questions: Set<KafkaQuestion>, using prober: SocketProber) async -> KafkaReport {
+    package func ask(_ questions: Set<KafkaProbeSpec>, using prober: SocketProber) async -> KafkaReport {
         let deadline = ContinuousClock.now + self.timeout
         var report = KafkaReport()
         do throws(KafkaProblem) {
@@ -113,14 +113,14 @@ package struct KafkaProbe: Sendable {
     // MARK: A broker
 
     private func askBroker(
-        _ questions: Set<KafkaQuestion>,
+        _ questions: Set<KafkaProbeSpec>,
         over connection: inout KafkaConnection,
         by deadline: ContinuousClock.Instant,
         using prober: SocketProber,
         into report: inout KafkaReport
     ) async throws(KafkaProblem) {
         let asksTopics = !questions.isDisjoint(with: [.replication, .minISR])
-        var council = ClusterCouncil(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
+        var council = MetadataCrossCheck(probe: self, asksTopics: asksTopics, deadline: deadline, prober: prober)
         try await council.hear(&connection)
         let clusterID = council.view.clusterID
         report.clusterID = clusterID
@@ -197,7 +197,7 @@ package struct KafkaProbe: Sendable {
         )
     }
 
-    private func conclude(_ council: ClusterCouncil, _ quorum: QuorumState?, into report: inout KafkaReport) {
+    private func conclude(_ council: MetadataCrossCheck, _ quorum: QuorumState?, into report: inout KafkaReport) {
         var controller: Int32?
         switch quorum {
         case nil: controller = council.view.controller

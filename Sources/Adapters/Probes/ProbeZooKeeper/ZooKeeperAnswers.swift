@@ -4,7 +4,7 @@
 package import Probes
 
 /// What can be asked about one member.
-package enum ZooKeeperQuestion: String, CaseIterable, Hashable, Sendable {
+package enum ZooKeeperProbeSpec: String, CaseIterable, Hashable, Sendable {
     case srvr
     case mntr
     /// Over the AdminServer.
@@ -70,7 +70,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
         self.timeout = timeout
     }
 
-    package func ask(_ questions: Set<ZooKeeperQuestion>, using prober: SocketProber) async -> ZooKeeperAnswers {
+    package func ask(_ questions: Set<ZooKeeperProbeSpec>, using prober: SocketProber) async -> ZooKeeperAnswers {
         // What monitors ask many times a second, without a task for each question that could have been asked, too.
         if questions == [.srvr] {
             return ZooKeeperAnswers(srvr: await self.say(.srvr, using: prober))

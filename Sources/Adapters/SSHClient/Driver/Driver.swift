@@ -12,7 +12,7 @@ final class Driver {
     /// The certificates that hosts presented last.
     var hostCertificates: [SSHHost: SSHCertificate] = [:]
     var poller: Poller
-    private let preparations: PreparationRoom
+    private let preparations: BlockingWorkPool
 
     private struct Registration {
         let sleeper: any Sleeper
@@ -39,7 +39,7 @@ final class Driver {
         self.configuration = configuration
         self.mailbox = mailbox
         self.poller = poller
-        self.preparations = PreparationRoom(mailbox: mailbox)
+        self.preparations = BlockingWorkPool(mailbox: mailbox)
         self.poller.watch(mailbox.descriptor, for: .read, tag: Self.mailboxTag)
     }
 

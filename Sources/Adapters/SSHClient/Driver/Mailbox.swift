@@ -6,7 +6,7 @@ internal import Glibc
 internal import Synchronization
 
 /// What other threads tell the driver.
-enum Letter: Sendable {
+enum DriverMessage: Sendable {
     case run(CommandRequest)
     case cancel(CommandTicket)
     case prepared(SSHHost, Result<PreparedHost, SSHError>)
@@ -21,7 +21,7 @@ enum Letter: Sendable {
 /// more than one for each command or host.
 final class Mailbox: Sendable {
     private struct State {
-        var letters: [Letter] = []
+        var letters: [DriverMessage] = []
         var isClosed = false
         var unfinishedCommands = 0
         /// Resumed once the driver has let go of everything.
@@ -61,7 +61,7 @@ final class Mailbox: Sendable {
         return refusal
     }
 
-    func post(_ letter: Letter) {
+    func post(_ letter: DriverMessage) {
         let isOpen = self.state.withLock { state in
             guard !state.isClosed else { return false }
             state.letters.append(letter)
@@ -103,7 +103,7 @@ final class Mailbox: Sendable {
 
     // What follows is for the driver.
 
-    func takeAll() -> [Letter] {
+    func takeAll() -> [DriverMessage] {
         var rings: UInt64 = 0
         unsafe read(self.event.number, &rings, MemoryLayout<UInt64>.size)
         return self.state.withLock { state in

@@ -6,7 +6,7 @@ internal import Glibc
 internal import Synchronization
 
 /// What we prove ourselves with, ready for use.
-enum Proof: Sendable {
+enum Credential: Sendable {
     /// Offered in order: the key with its certificate, if it has one, then the key alone.
     case keys([PrivateKey])
     /// The agent's certificates for the key, then the key, in wire format.
@@ -18,7 +18,7 @@ struct PreparedHost: Sendable {
     /// None for a host behind a jump host, which resolves the name itself.
     let addresses: [SocketAddress]
     let pins: HostKeyPins
-    let proof: Proof
+    let proof: Credential
     /// What to check if the server refuses a key that has a certificate.
     let certificateAdvice: String?
 }
@@ -28,7 +28,7 @@ struct PreparedHost: Sendable {
 ///
 /// Threads exist only while there is work. The driver asks at most once per host at a time, so a name
 /// that does not resolve holds one thread.
-final class PreparationRoom: Sendable {
+final class BlockingWorkPool: Sendable {
     /// How many hosts may be in preparation at once; the others wait, within their own time limits.
     static let threadLimit = 16
     /// How many of an agent's certificates are offered; sshd disconnects after six attempts.
@@ -40,8 +40,8 @@ final class PreparationRoom: Sendable {
     }
 
     private let state = Mutex(State())
-    private let keys = KeyCabinet()
-    private let knownHosts = KnownHostsShelf()
+    private let keys = PrivateKeyCache()
+    private let knownHosts = KnownHostsCache()
     private let mailbox: Mailbox
 
     init(mailbox: Mailbox) {
@@ -75,7 +75,7 @@ final class PreparationRoom: Sendable {
         }
     }
 
-    private func proof(for host: SSHHost) throws(SSHError) -> (proof: Proof, advice: String?) {
+    private func proof(for host: SSHHost) throws(SSHError) -> (proof: Credential, advice: String?) {
         switch host.identity {
         case .keyFile(let path, let passphrase):
             let file = UserCertificateFile(besideKey: path)

@@ -28,7 +28,7 @@ import RunVocabulary
     private let socket: ClientSocket
     private let user: String
     private var isInEvent = false
-    private var agentDesk: AgentDesk?
+    private var agentDesk: AgentProxy?
     private var hasSignature = false
     /// By the address of libssh's object.
     private var channels: [UInt: Channel] = [:]
@@ -153,7 +153,7 @@ import RunVocabulary
     func authenticate(withAgents identities: [[UInt8]], answer: [UInt8]?) -> AgentStep {
         self.socket.acknowledgeQuickly()
         if self.agentDesk == nil {
-            self.agentDesk = AgentDesk(identities) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
+            self.agentDesk = AgentProxy(identities) { unsafe ssh_set_agent_socket(self.session, $0) == SSH_OK }
         }
         guard let desk = self.agentDesk else { return .failed }
         if let answer {

@@ -12,7 +12,7 @@ struct BrokerGroup: Hashable, Sendable {
     struct Broker: Hashable, Sendable {
         let name: NodeName
         let datacenter: String
-        var process: PretendProcess
+        var process: SimulatedProcess
         /// The life of its process in which it is about to catch up.
         var catchingUp: Int?
         /// Whether the metadata counts it as alive.
@@ -70,7 +70,7 @@ struct BrokerGroup: Hashable, Sendable {
             Broker(
                 name: broker.name,
                 datacenter: broker.datacenter,
-                process: PretendProcess(broker.process == .up ? .up : .down),
+                process: SimulatedProcess(broker.process == .up ? .up : .down),
                 isListed: broker.process == .up
             )
         }

@@ -11,10 +11,10 @@ struct ControllerQuorum: Sendable {
     static let role = "kraft_controller"
 
     struct Voter: Sendable {
-        let place: SimulatedWorld.Place
+        let place: SimulatedCluster.Place
         /// Its `node.id`.
         let id: Int
-        let process: PretendProcess
+        let process: SimulatedProcess
 
         /// The controller of a combined node runs as soon as the process does, long before the broker opens its port.
         var isRunning: Bool {
@@ -31,7 +31,7 @@ struct ControllerQuorum: Sendable {
     /// The places and ids of a cluster's controllers.
     ///
     /// A combined node has the id of its broker.
-    static func seats(in cluster: Scenario.Cluster) -> [(place: SimulatedWorld.Place, id: Int)] {
+    static func seats(in cluster: Scenario.Cluster) -> [(place: SimulatedCluster.Place, id: Int)] {
         let combined = cluster.brokers.indices.filter { cluster.brokers[$0].isController }
         let dedicated = cluster.hosts.indices.filter { cluster.hosts[$0].roles.contains(Self.role) }
         let first = combined.isEmpty ? 1 : cluster.brokers.count + 1
@@ -42,7 +42,7 @@ struct ControllerQuorum: Sendable {
         self.voters.isEmpty
     }
 
-    func voter(at place: SimulatedWorld.Place) -> Voter? {
+    func voter(at place: SimulatedCluster.Place) -> Voter? {
         self.voters.first { $0.place == place }
     }
 
@@ -58,7 +58,7 @@ struct ControllerQuorum: Sendable {
     }
 
     /// Those that run with an empty disk beside one that has the log.
-    var catchingUp: [SimulatedWorld.Place] {
+    var catchingUp: [SimulatedCluster.Place] {
         let voting = self.voters.filter(\.votes)
         return voting.allSatisfy(\.process.hasLostLog) ? [] : voting.filter(\.process.hasLostLog).map(\.place)
     }
@@ -76,7 +76,7 @@ struct ControllerQuorum: Sendable {
     }
 }
 
-extension SimulatedWorld {
+extension SimulatedCluster {
     var controllers: ControllerQuorum {
         ControllerQuorum(
             voters: self.controllerSeats.map { .init(place: $0.place, id: $0.id, process: self.process(at: $0.place)) }

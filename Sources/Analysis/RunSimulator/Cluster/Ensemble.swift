@@ -11,7 +11,7 @@ import RunVocabulary
 /// - who joins a leader takes over the leader's data whatever it had itself, unless its own epoch is higher than the leader's: then it
 ///   does not get in, and its disk is left alone.
 ///
-/// The ensemble neither waits nor draws: ``SimulatedWorld`` tells it when an election is over or a join is done.
+/// The ensemble neither waits nor draws: ``SimulatedCluster`` tells it when an election is over or a join is done.
 struct Ensemble: Hashable, Sendable {
     /// What a member holds on its disk.
     struct Tree: Hashable, Sendable {
@@ -35,7 +35,7 @@ struct Ensemble: Hashable, Sendable {
         let name: NodeName
         let id: Int
         let isVoter: Bool
-        var process: PretendProcess
+        var process: SimulatedProcess
         var tree: Tree?
         var role = Role.looking
         /// A join under way or refused is not begun again for the same leader.
@@ -64,7 +64,7 @@ struct Ensemble: Hashable, Sendable {
                 name: member.name,
                 id: index + 1,
                 isVoter: member.isVoter,
-                process: PretendProcess(member.process == .up ? .up : .down),
+                process: SimulatedProcess(member.process == .up ? .up : .down),
                 tree: member.holding == .lost
                     ? nil : Tree(epoch: member.epoch, zxid: zxid, history: Tree.original, content: zxid)
             )

@@ -61,19 +61,19 @@ extension Scenario.Answer.Question {
     }
 }
 
-extension TLSQuestion<Template> {
+extension TLSProbeSpec<Template> {
     /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: TLSQuestion<String>? { self.mapTexts { $0.cel.soleLiteral } }
+    fileprivate var known: TLSProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
 }
 
-extension JMXQuestion<Template> {
+extension JMXProbeSpec<Template> {
     /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: JMXQuestion<String>? { self.mapTexts { $0.cel.soleLiteral } }
+    fileprivate var known: JMXProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
 }
 
-extension KubernetesQuestion<Template> {
+extension KubernetesProbeSpec<Template> {
     /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: KubernetesQuestion<String>? { self.mapTexts { $0.cel.soleLiteral } }
+    fileprivate var known: KubernetesProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
 }
 
 extension PlanAction {
@@ -84,7 +84,7 @@ extension PlanAction {
         case .probe(let action): return [action.probe]
         case .wait(let action): return [action.probe]
         case .run: return verified
-        case .request(let action): return [.http(HTTPQuestion(url: action.url, port: nil, path: nil))] + verified
+        case .request(let action): return [.http(HTTPProbeSpec(url: action.url, port: nil, path: nil))] + verified
         case .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: return []
         }
     }

@@ -19,7 +19,7 @@ extension Node {
 }
 
 /// Rules for probes that the simulator and the verifier share.
-extension ProbeOrder.Question {
+extension ProbeRequest.Question {
     /// The result of a probe that names a port which the node does not have; `nil` if it has the port.
     package func missingPortFacts(on node: Node) -> [String: Fact]? {
         let port: String? =

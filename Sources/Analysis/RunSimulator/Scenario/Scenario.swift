@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
+package import Monitoring
 package import RunPlan
 package import RunVocabulary
 package import RunbookSource
@@ -18,7 +18,7 @@ package struct Scenario: Hashable, Sendable {
     package var durations = Durations()
     /// Sorted by name.
     package var people: [Person] = []
-    package var mishaps: [Mishap] = []
+    package var mishaps: [CommandOverride] = []
     /// In the order of their moments.
     package var answers: [Answer] = []
     package var scripts: [Script] = []
@@ -104,7 +104,7 @@ extension Scenario {
     }
 
     /// What a member holds on its disk when the scenario begins.
-    package enum Holding: String, Hashable, Sendable, CaseIterable {
+    package enum DiskContents: String, Hashable, Sendable, CaseIterable {
         case intact
         /// Intact, and behind the others.
         case stale
@@ -115,7 +115,7 @@ extension Scenario {
     package struct Member: Hashable, Sendable {
         package var name: NodeName
         package var process = Process.up
-        package var holding = Holding.intact
+        package var holding = DiskContents.intact
         package var epoch: Int64 = 3
         /// Nothing: what fits the epoch and the holding.
         package var zxid: Int64?
@@ -206,7 +206,7 @@ extension Scenario {
 
     /// The settings of the guard rails that a live engine takes from its configuration and its store.
     package struct GuardRailSettings: Hashable, Sendable {
-        package var limits = TouchLimits()
+        package var limits = BlastRadiusLimits()
         /// The time from which an operator's freeze applies.
         package var freezeAt: Milliseconds?
         /// A scenario file cannot switch this off.
@@ -222,7 +222,7 @@ extension Scenario {
 
     package struct Fault: Hashable, Sendable {
         /// After the beginning.
-        package var when: VaryingLength
+        package var when: DurationDistribution
         package var kind: FaultKind
         package var nodes: [NodeName]
         /// In how many of a hundred rehearsals it strikes; nothing means in all.
@@ -242,25 +242,25 @@ extension Scenario {
 
     /// How long things take; a range is drawn from anew each time.
     package struct Durations: Hashable, Sendable {
-        package var startMember = VaryingLength(Milliseconds.seconds(2)...Milliseconds.seconds(4))
-        package var stopMember = VaryingLength(Milliseconds.seconds(1)...Milliseconds.seconds(2))
-        package var startBroker = VaryingLength(Milliseconds.seconds(20)...Milliseconds.seconds(60))
-        package var stopBroker = VaryingLength(Milliseconds.seconds(2)...Milliseconds.seconds(4))
+        package var startMember = DurationDistribution(Milliseconds.seconds(2)...Milliseconds.seconds(4))
+        package var stopMember = DurationDistribution(Milliseconds.seconds(1)...Milliseconds.seconds(2))
+        package var startBroker = DurationDistribution(Milliseconds.seconds(20)...Milliseconds.seconds(60))
+        package var stopBroker = DurationDistribution(Milliseconds.seconds(2)...Milliseconds.seconds(4))
         /// Without a quorum a broker cannot hand over its partitions, and hangs until it is killed or gives up.
-        package var stopBrokerWithoutQuorum = VaryingLength(Milliseconds.seconds(95)...Milliseconds.seconds(105))
+        package var stopBrokerWithoutQuorum = DurationDistribution(Milliseconds.seconds(95)...Milliseconds.seconds(105))
         /// The time for which the ZooKeeper session of a killed broker stays alive.
         package var session = Milliseconds.seconds(18)
         /// The time after its start at which a KRaft broker exits if the controllers have no leader.
         package var registration = Milliseconds.minutes(1)
         /// The time until brokers delete the records that a shortened retention no longer covers.
-        package var retention = VaryingLength(Milliseconds.minutes(1)...Milliseconds.minutes(6))
+        package var retention = DurationDistribution(Milliseconds.minutes(1)...Milliseconds.minutes(6))
         /// From the moment a broker takes connections until its replicas are in sync again.
-        package var catchUp = VaryingLength(Milliseconds.seconds(10)...Milliseconds.seconds(60))
-        package var election = VaryingLength(Milliseconds(200)...Milliseconds(1_500))
+        package var catchUp = DurationDistribution(Milliseconds.seconds(10)...Milliseconds.seconds(60))
+        package var election = DurationDistribution(Milliseconds(200)...Milliseconds(1_500))
         /// A command on a host, besides what it brings about.
-        package var command = VaryingLength(Milliseconds(200)...Milliseconds(800))
-        package var probe = VaryingLength(Milliseconds(2)...Milliseconds(20))
-        package var notice = VaryingLength(Milliseconds(100)...Milliseconds(400))
+        package var command = DurationDistribution(Milliseconds(200)...Milliseconds(800))
+        package var probe = DurationDistribution(Milliseconds(2)...Milliseconds(20))
+        package var notice = DurationDistribution(Milliseconds(100)...Milliseconds(400))
 
         package init() {}
     }
@@ -277,7 +277,7 @@ extension Scenario {
         package var roles: [String]
         package var answer: Answer
         /// From the moment the gate opens.
-        package var after: VaryingLength
+        package var after: DurationDistribution
         /// How often of a hundred times the person hears of it at all; nothing means always.
         package var chance: Int?
 
@@ -285,7 +285,7 @@ extension Scenario {
             name: PersonName,
             roles: [String],
             answer: Answer,
-            after: VaryingLength = .always(.minutes(1))
+            after: DurationDistribution = .always(.minutes(1))
         ) {
             self.name = name
             self.roles = roles
@@ -295,7 +295,7 @@ extension Scenario {
     }
 
     /// An entry of `commands`: a failure of a command, or its output.
-    package struct Mishap: Hashable, Sendable {
+    package struct CommandOverride: Hashable, Sendable {
         package enum Kind: Hashable, Sendable {
             case succeeds(says: String)
             case fails(status: Int, says: String)
@@ -357,7 +357,7 @@ extension Scenario {
         package var alerts: [SentAlert] = []
 
         /// As the daemon has it.
-        package init(_ settings: WatchSettings = WatchSettings()) {
+        package init(_ settings: MonitorSettings = MonitorSettings()) {
             self.askFor = settings.askFor
             self.cooldown = settings.cooldown
             self.concurrentRuns = settings.concurrentRuns
@@ -367,15 +367,15 @@ extension Scenario {
 
     package struct SentAlert: Hashable, Sendable {
         /// After the beginning.
-        package var when: VaryingLength
+        package var when: DurationDistribution
         package var kind: PlanAlert.Kind
         package var name: String
         package var labels: [String: String] = [:]
     }
 
     /// What the machine of the watch is given.
-    func watchSettings(_ watch: Watch) -> WatchSettings {
-        var settings = WatchSettings()
+    func watchSettings(_ watch: Watch) -> MonitorSettings {
+        var settings = MonitorSettings()
         settings.every = self.monitors.every
         settings.timeout = self.monitors.timeout
         settings.downAfter = self.monitors.downAfter

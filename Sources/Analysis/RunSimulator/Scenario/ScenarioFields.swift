@@ -6,7 +6,7 @@ package import RunbookSource
 package import RunbookYAML
 
 /// Collects what is wrong with a scenario while it is read.
-package final class ScenarioMistakes {
+package final class ScenarioErrors {
     package private(set) var diagnostics: [Diagnostic] = []
 
     package init() {}
@@ -21,11 +21,11 @@ package struct ScenarioFields {
     package let what: String
     package let span: SourceSpan
     private let pairs: [YAMLPair]
-    private let mistakes: ScenarioMistakes
+    private let mistakes: ScenarioErrors
     private var known: [String] = []
 
     /// Nothing, and a diagnostic, when the node is no mapping; a value left out is an empty one.
-    package init?(_ node: YAMLNode, what: String, _ mistakes: ScenarioMistakes) {
+    package init?(_ node: YAMLNode, what: String, _ mistakes: ScenarioErrors) {
         self.what = what
         self.span = node.span
         self.mistakes = mistakes
@@ -167,11 +167,11 @@ package struct ScenarioFields {
     }
 
     /// `30s`, or `{ min: 20s, max: 1m }`, perhaps with `p50` and `p95`.
-    package mutating func length(_ key: String) -> VaryingLength? {
+    package mutating func length(_ key: String) -> DurationDistribution? {
         self.take(key).flatMap { self.length(of: $0, key) }
     }
 
-    package func length(of node: YAMLNode, _ key: String) -> VaryingLength? {
+    package func length(of node: YAMLNode, _ key: String) -> DurationDistribution? {
         guard node.mapping != nil else {
             return self.duration(of: node, key).map { .always($0) }
         }
@@ -198,7 +198,7 @@ package struct ScenarioFields {
             return nil
         }
         let percentiles: [(UInt64, Milliseconds?)] = [(50, half), (95, nearlyAll)]
-        return VaryingLength(
+        return DurationDistribution(
             least...most,
             percentiles: percentiles.compactMap { percent, length in
                 length.map { (percent, $0) }

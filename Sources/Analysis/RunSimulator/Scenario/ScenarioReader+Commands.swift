@@ -18,7 +18,7 @@ extension ScenarioReader {
     private static let commandEntry = "an entry of 'commands'"
     private static let repetitions: ClosedRange<Int64> = 1...1_000
 
-    func mishap(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.Mishap? {
+    func mishap(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.CommandOverride? {
         guard var fields = ScenarioFields(node, what: Self.commandEntry, self.mistakes) else {
             return nil
         }
@@ -35,7 +35,7 @@ extension ScenarioReader {
         guard let (kind, times) = self.ending(ofCommand: node, &fields) else {
             return nil
         }
-        var mishap = Scenario.Mishap(verb: verb.rawValue, step: step, nodes: targets, kind: kind, times: times)
+        var mishap = Scenario.CommandOverride(verb: verb.rawValue, step: step, nodes: targets, kind: kind, times: times)
         mishap.chance = chance
         mishap.conditions = conditions
         mishap.attempt = attempt.map { Int($0) }
@@ -58,12 +58,12 @@ extension ScenarioReader {
     private func ending(
         ofCommand node: YAMLNode,
         _ fields: inout ScenarioFields
-    ) -> (kind: Scenario.Mishap.Kind, times: Int?)? {
+    ) -> (kind: Scenario.CommandOverride.Kind, times: Int?)? {
         let lowest: Int64 = node.pair("fails") == nil ? 0 : 1
         let statuses = [fields.int("exit_status", in: lowest...255), fields.int("status", in: 1...255)]
         let status = statuses.compactMap { $0 }.first.map { Int($0) }
         let says = [fields.text("stderr"), fields.text("says")].compactMap { $0 }.first ?? ""
-        let kinds: [(String, Scenario.Mishap.Kind)] = [
+        let kinds: [(String, Scenario.CommandOverride.Kind)] = [
             ("fails", .fails(status: status ?? 1, says: says)), ("hangs", .hangs), ("doubtful", .doubtful),
         ]
         let found = kinds.compactMap { key, kind in fields.take(key).map { (key, kind, $0) } }

@@ -79,7 +79,7 @@ extension ScenarioReader {
 }
 
 extension ScenarioFields {
-    fileprivate mutating func number(_ key: String, _ mistakes: ScenarioMistakes) -> Double? {
+    fileprivate mutating func number(_ key: String, _ mistakes: ScenarioErrors) -> Double? {
         guard let node = self.take(key) else {
             return nil
         }

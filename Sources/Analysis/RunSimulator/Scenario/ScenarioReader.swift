@@ -40,7 +40,7 @@ package struct ScenarioReader {
         )
     }
 
-    let mistakes = ScenarioMistakes()
+    let mistakes = ScenarioErrors()
     private let form: Form
 
     private init(_ form: Form) {

@@ -5,7 +5,7 @@ import RunPlan
 import RunbookSource
 
 /// Selections of the runbook that the scenario has no node for.
-extension Rehearsal {
+extension Simulation {
     func emptySelections() -> [Diagnostic] {
         self.plan.selections.compactMap { selection in
             guard let role = selection.role, !self.world.inventory.nodes.contains(where: { $0.roles.contains(role) }),

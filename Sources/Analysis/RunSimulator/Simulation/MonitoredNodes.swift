@@ -30,7 +30,7 @@ struct MonitoredNodes: Sendable {
     }
 
     /// The world is not changed; it is large, and would be copied for whoever only reads it.
-    mutating func sight(of place: Int, in world: inout SimulatedWorld) -> Sight {
+    mutating func sight(of place: Int, in world: inout SimulatedCluster) -> Sight {
         if self.revision != world.revision {
             self.revision = world.revision
             self.sights = Array(repeating: nil, count: self.names.count)
@@ -41,7 +41,10 @@ struct MonitoredNodes: Sendable {
         // No answer of the scenario fits what monitors ask, so that nothing here changes with time alone.
         let name = self.names[place]
         let isSilent = world.areMonitorsSilent(of: name)
-        let sight = Sight(isSilent: isSilent, facts: isSilent ? PretendProcess.silence : world.observedFacts(of: name))
+        let sight = Sight(
+            isSilent: isSilent,
+            facts: isSilent ? SimulatedProcess.silence : world.observedFacts(of: name)
+        )
         self.sights[place] = sight
         return sight
     }

@@ -39,7 +39,7 @@ package struct TimelineEntry: Hashable, Sendable {
 }
 
 /// How a rehearsal came out, with everything that happened.
-package struct RehearsalResult: Hashable, Sendable {
+package struct SimulationResult: Hashable, Sendable {
     package enum Ending: Hashable, Sendable {
         case ended(RunOutcome, reason: String)
         /// It would have had to be started and was not; the reason says why.
@@ -88,7 +88,7 @@ package struct RehearsalResult: Hashable, Sendable {
     /// Each by itself, in order.
     package var runs: [Run]
     /// What it cost; nothing when it was not counted.
-    package var toll: Toll?
+    package var toll: ClientImpact?
     /// One sentence for each output that a step read and the scenario did not give.
     package var assumptions: [String]
 
@@ -103,7 +103,7 @@ package struct RehearsalResult: Hashable, Sendable {
         startedAt: Instant?,
         endedAt: Instant,
         runs: [Run] = [],
-        toll: Toll? = nil,
+        toll: ClientImpact? = nil,
         assumptions: [String] = []
     ) {
         self.scenario = scenario
@@ -147,7 +147,7 @@ package struct RehearsalResult: Hashable, Sendable {
     }
 }
 
-extension RehearsalResult {
+extension SimulationResult {
     /// Something that the run did.
     package struct Moment: Hashable, Sendable {
         package enum What: Hashable, Sendable {
@@ -171,7 +171,7 @@ extension RehearsalResult {
 
 // MARK: For people
 
-extension RehearsalResult {
+extension SimulationResult {
     /// The timeline in aligned columns, one event a line, and how it ended.
     package var text: String {
         let moments = self.timeline.map { "T+\($0.at.sinceStart)" }
@@ -202,7 +202,7 @@ extension RehearsalResult {
     }
 }
 
-extension RehearsalResult {
+extension SimulationResult {
     /// What the cluster goes without when nothing changes by itself any more.
     private var outage: String {
         guard let toll, toll.endsInOutage else {
@@ -277,7 +277,7 @@ extension String {
 
 // MARK: For programs
 
-extension RehearsalResult {
+extension SimulationResult {
     package var json: JSON {
         var members = [
             JSONMember("scenario", .string(self.scenario)),
@@ -308,7 +308,7 @@ extension RehearsalResult {
     }
 }
 
-extension RehearsalResult.Run {
+extension SimulationResult.Run {
     fileprivate var json: JSON {
         var outcome = JSON.null
         if case .ended(let known, _) = self.ending {

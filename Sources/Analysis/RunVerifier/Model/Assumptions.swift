@@ -17,7 +17,7 @@ package struct Assumptions: Hashable, Sendable {
     /// What people may answer at a gate.
     package var approvals = Set(ApprovalAnswer.allCases)
     /// By selection, or by node: how its nodes may be when the run begins.
-    package var begin: [String: [Beginning]] = [:]
+    package var begin: [String: [InitialState]] = [:]
     /// What programs may print and servers answer, besides nothing and what the runbook compares it with.
     package var prints: [String] = []
     package var kafka = KafkaAssumptions()
@@ -43,9 +43,9 @@ package struct Assumptions: Hashable, Sendable {
         self.prints = written?.prints ?? self.prints
     }
 
-    /// In the order of the bits of ``Luck``.
+    /// In the order of the bits of ``FaultBudget``.
     var packed: UInt16 {
-        var luck = Luck()
+        var luck = FaultBudget()
         luck.faults = UInt8(self.faults)
         luck.lies = UInt8(self.lies)
         luck.crashes = UInt8(self.crashes)
@@ -53,11 +53,11 @@ package struct Assumptions: Hashable, Sendable {
         return luck.packed
     }
 
-    package typealias Beginning = NodeBeginning
+    package typealias InitialState = NodeInitialState
 }
 
 /// How much of the bad luck has been used.
-package struct Luck: Hashable, Sendable {
+package struct FaultBudget: Hashable, Sendable {
     package var faults: UInt8 = 0
     package var lies: UInt8 = 0
     package var crashes: UInt8 = 0

@@ -40,14 +40,14 @@ struct FixedReadings {
     /// The names that something is decided by; other variables only stand in texts.
     private let names: Set<String>
 
-    private let comparands: Comparands
+    private let comparands: BoundaryValues
 
     private let hasLabels: Bool
 
     init(_ plan: Plan, _ binding: RunBinding, hasLabels: Bool) {
         self.hasLabels = hasLabels
         let inventory = binding.inventory
-        self.comparands = Comparands(binding)
+        self.comparands = BoundaryValues(binding)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
         let sites = Dictionary(grouping: inventory.nodes.filter { $0.roles.contains("kafka_broker") }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
@@ -61,7 +61,7 @@ struct FixedReadings {
     }
 
     /// Why the values that are tried may not tell a comparison's two ways apart.
-    private func shortcoming(of comparison: Comparands.Term) -> String? {
+    private func shortcoming(of comparison: BoundaryValues.Term) -> String? {
         let (fields, most) = (comparison.fields, comparison.numbers.max() ?? 0)
         if let field = fields.intersection(Self.partitionCounts).min(), most >= Double(max(self.partitions, 1)),
             !comparison.isCounted
@@ -71,8 +71,8 @@ struct FixedReadings {
         if let field = fields.intersection(Self.flags).min(), most > 1, !comparison.isCounted {
             return "'\(field)', which is never above 1"
         }
-        if fields.contains("node_count"), most >= Double(WorldRules.znodes) {
-            return "'node_count', which is never above \(WorldRules.znodes)"
+        if fields.contains("node_count"), most >= Double(ClusterModel.znodes) {
+            return "'node_count', which is never above \(ClusterModel.znodes)"
         }
         if fields.isSuperset(of: ["values", "labels"]) {
             return "the labels of a series, which has none"

@@ -31,7 +31,7 @@ package struct KafkaAssumptions: Hashable, Sendable {
             self.states = states
         }
 
-        func isAsked(by question: ProbeOrder.Question) -> Bool {
+        func isAsked(by question: ProbeRequest.Question) -> Bool {
             if case .ssh(let command) = question {
                 Scenario.Answer.Question.isBeginning([self.probe], of: command)
             } else {

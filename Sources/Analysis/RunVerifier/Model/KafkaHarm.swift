@@ -10,11 +10,11 @@ import RunVocabulary
 ///
 /// A fault between a check and an action, or a wrong answer, can defeat any runbook. So these findings count only on paths without either.
 struct KafkaHarm: Sendable {
-    private let rules: WorldRules
+    private let rules: ClusterModel
     /// The properties that apply to the plan.
     let properties: [Property]
 
-    init(_ binding: RunBinding, _ rules: WorldRules) {
+    init(_ binding: RunBinding, _ rules: ClusterModel) {
         self.rules = rules
         let brokers = rules.brokers.map(rules.name)
         let takesBrokersDown = PlanPreview(of: binding).steps.contains { step in
@@ -30,7 +30,8 @@ struct KafkaHarm: Sendable {
     }
 
     /// The harm of a move that sends an action or answers a probe.
-    func findings(of move: Move, asks: @autoclosure () -> [Desk.Ask], in world: AbstractWorld) -> [Finding] {
+    func findings(of move: Move, asks: @autoclosure () -> [RunSearchState.Ask], in world: AbstractCluster) -> [Finding]
+    {
         switch move {
         case .began(let ask):
             let act = asks()[ask].act
@@ -45,7 +46,7 @@ struct KafkaHarm: Sendable {
         }
     }
 
-    private func stoppedWrites(_ act: Act, _ world: AbstractWorld) -> Finding? {
+    private func stoppedWrites(_ act: Action, _ world: AbstractCluster) -> Finding? {
         let effect = act.effectOnNode(in: self.rules.inventory)
         guard self.properties.contains(.writesAreNotStoppedByUs), !self.rules.hasLeaders(world),
             effect == .restarts || effect == .stops && !self.rules.controllers.isEmpty,
@@ -59,7 +60,7 @@ struct KafkaHarm: Sendable {
         return Finding(property: .writesAreNotStoppedByUs, text: text)
     }
 
-    private func futileRetention(_ act: Act, _ world: AbstractWorld) -> Finding? {
+    private func futileRetention(_ act: Action, _ world: AbstractCluster) -> Finding? {
         let full = self.rules.brokers.filter { world[$0].isDiskFull }
         guard !full.isEmpty, act.shortensRetention,
             !full.contains(where: { world[$0].isLively && !world[$0].hasOfflineDirectory })
@@ -72,7 +73,7 @@ struct KafkaHarm: Sendable {
         return Finding(property: .retentionFreesSpace, text: text)
     }
 
-    private func blockedThread(_ order: ProbeOrder, _ world: AbstractWorld) -> Finding? {
+    private func blockedThread(_ order: ProbeRequest, _ world: AbstractCluster) -> Finding? {
         guard case .kafka(let asked) = order.question, asked.contains(.replication), self.rules.usesZooKeeper,
             !self.rules.hasLeaders(world),
             let index = order.targets.compactMap(self.rules.index).first(where: {
@@ -86,7 +87,7 @@ struct KafkaHarm: Sendable {
     }
 }
 
-extension Act {
+extension Action {
     /// Whether it is a command that can lose data and names a retention setting, such as `retention.ms`.
     var shortensRetention: Bool {
         guard self.effectClass == .movesData else {

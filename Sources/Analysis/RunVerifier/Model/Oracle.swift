@@ -28,7 +28,7 @@ struct Oracle: Sendable {
 
     init(_ binding: RunBinding, prints: [String], fullDisk: KafkaAssumptions.FullDisk? = nil) {
         self.fullDisk = fullDisk
-        let comparands = Comparands(binding)
+        let comparands = BoundaryValues(binding)
         self.statuses = Self.statuses(comparands.comparisons(of: ["exit_status"]))
         let named = (comparands.everything(about: "status")?.wholeNumbers ?? []).flatMap { [$0, $0 + 1] }
         self.webStatuses =
@@ -39,9 +39,9 @@ struct Oracle: Sendable {
         self.texts = Self.texts(comparands.comparisons(of: Self.textFields), prints)
     }
 
-    private static func texts(_ comparisons: [Comparands.Term], _ prints: [String]) -> [String] {
+    private static func texts(_ comparisons: [BoundaryValues.Term], _ prints: [String]) -> [String] {
         let parsed = comparisons.filter(\.isParsed)
-        let compared = Comparands.Term(joining: parsed)
+        let compared = BoundaryValues.Term(joining: parsed)
         let numbers =
             compared.numbers.allSatisfy { $0 == $0.rounded() }
             ? OracleReadings.wholeCuts(around: compared).map { "\($0)" }
@@ -56,31 +56,31 @@ struct Oracle: Sendable {
     }
 
     /// In how many ways the targets can answer, whatever they print.
-    func combinations(for question: ProbeOrder.Question, targets: Int) -> Int {
+    func combinations(for question: ProbeRequest.Question, targets: Int) -> Int {
         let options = self.options(for: question)
         // The engine itself asks once.
         return (0..<max(targets, 1)).reduce(1) { all, _ in min(all * options, Self.combinationLimit) }
     }
 
     /// What an act may end with, besides its usual success and failure.
-    func otherStatuses(of act: Act) -> [Int] {
+    func otherStatuses(of act: Action) -> [Int] {
         let all = if case .request = act.command { self.webStatuses } else { self.statuses }
         return all.map(Int.init).filter { $0 != act.command.successStatus && $0 != act.command.failureStatus }
     }
 
     /// Whether some combinations of answers are not tried.
-    func isCutShort(_ order: ProbeOrder) -> Bool {
+    func isCutShort(_ order: ProbeRequest) -> Bool {
         let others =
             order.targets.count > 1 ? self.combinations(for: order.question, targets: order.targets.count - 1) : 1
         return others * self.options(for: order.question) > Self.combinationLimit
     }
 
-    func asksAboutDisk(_ question: ProbeOrder.Question) -> Bool {
+    func asksAboutDisk(_ question: ProbeRequest.Question) -> Bool {
         self.fullDisk?.isAsked(by: question) ?? false
     }
 
     /// Whether the question is answered by a text that has no physics.
-    func hasText(_ question: ProbeOrder.Question) -> Bool {
+    func hasText(_ question: ProbeRequest.Question) -> Bool {
         switch question {
         case .ssh, .http: !self.asksAboutDisk(question)
         case .tcp, .zookeeper, .kafka, .tls, .prometheus, .dns, .jmx, .kubernetes: false
@@ -88,7 +88,7 @@ struct Oracle: Sendable {
     }
 
     /// None, one between any two thresholds, and one above them all; a threshold itself where it may be told from what is below it.
-    private static func lags(_ comparisons: [Comparands.Term]) -> [Int64] {
+    private static func lags(_ comparisons: [BoundaryValues.Term]) -> [Int64] {
         let thresholds = comparisons.flatMap(\.wholeNumbers).filter { $0 >= 0 }
         guard !thresholds.isEmpty else {
             return comparisons.isEmpty ? [0] : [0, Self.largeLag]
@@ -100,7 +100,7 @@ struct Oracle: Sendable {
     }
 
     /// 0 and 1, those that a condition names, and one that none does.
-    private static func statuses(_ comparisons: [Comparands.Term]) -> [Int64] {
+    private static func statuses(_ comparisons: [BoundaryValues.Term]) -> [Int64] {
         var all: [Int64] = [0, 1]
         for comparison in comparisons {
             let named = comparison.wholeNumbers
@@ -112,7 +112,7 @@ struct Oracle: Sendable {
         return all + [(2...255).first { !all.contains($0) } ?? 255]
     }
 
-    func options(for question: ProbeOrder.Question) -> Int {
+    func options(for question: ProbeRequest.Question) -> Int {
         switch question {
         case .ssh: self.asksAboutDisk(question) ? 1 : self.statuses.count + 1
         // Without a URL the target's own process accepts or refuses the connection.
@@ -128,7 +128,7 @@ struct Oracle: Sendable {
     }
 
     /// What is said besides what physics says; nothing when it is silent.
-    func facts(_ option: Int, saying text: String, for question: ProbeOrder.Question) -> [String: Fact]? {
+    func facts(_ option: Int, saying text: String, for question: ProbeRequest.Question) -> [String: Fact]? {
         switch question {
         case .ssh:
             guard option < self.statuses.count, !self.asksAboutDisk(question) else {
@@ -140,7 +140,7 @@ struct Oracle: Sendable {
             ]
         case .http:
             guard option < self.webStatuses.count else {
-                return option == self.webStatuses.count ? nil : ProbeOrder.Question.refusedFacts
+                return option == self.webStatuses.count ? nil : ProbeRequest.Question.refusedFacts
             }
             return [
                 "answered": .bool(true), "status": .int(self.webStatuses[option]), "body": .string(text),
@@ -159,7 +159,7 @@ struct Oracle: Sendable {
         }
     }
 
-    func text(_ option: Int, for question: ProbeOrder.Question) -> String {
+    func text(_ option: Int, for question: ProbeRequest.Question) -> String {
         switch question {
         case .ssh: option < self.statuses.count ? "exit status \(self.statuses[option])" : "no answer"
         case .http where option > self.webStatuses.count: "connection refused"

@@ -38,8 +38,8 @@ struct OracleReadings: Sendable {
     let attributes: Answers
     let pods: Answers
 
-    init(_ comparands: Comparands) {
-        let days = Comparands.Term(numbers: Set(Self.sides(of: "days_left", comparands))).wholeNumbers
+    init(_ comparands: BoundaryValues) {
+        let days = BoundaryValues.Term(numbers: Set(Self.sides(of: "days_left", comparands))).wholeNumbers
         self.certificates = Answers(
             (comparands.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
                 days.map {
@@ -62,14 +62,14 @@ struct OracleReadings: Sendable {
     }
 
     /// How long a list may be: empty, of one, and what its size is compared with.
-    private static func sizes(of field: String, _ comparands: Comparands) -> [Int] {
-        let counted = Comparands.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
+    private static func sizes(of field: String, _ comparands: BoundaryValues) -> [Int] {
+        let counted = BoundaryValues.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
         let sizes = Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }
         return sizes.sorted().map(Int.init)
     }
 
     /// Series that are all alike, and two that differ where each is read.
-    private static func series(of values: [Double], _ comparands: Comparands) -> [[Double]] {
+    private static func series(of values: [Double], _ comparands: BoundaryValues) -> [[Double]] {
         let alike = self.sizes(of: "values", comparands).dropFirst().flatMap { size in
             values.map { [Double](repeating: $0, count: size) }
         }
@@ -87,7 +87,7 @@ struct OracleReadings: Sendable {
     }
 
     /// Others than those that are named, each of those by itself, and all of them.
-    private static func addresses(_ comparands: Comparands) -> [[String]] {
+    private static func addresses(_ comparands: BoundaryValues) -> [[String]] {
         let named = comparands.everything(about: "addresses")?.words ?? []
         let others = Set(self.sizes(of: "addresses", comparands) + [2]).sorted().map { size in
             (0..<size).map { "192.0.2.\($0 + 1)" }
@@ -96,8 +96,8 @@ struct OracleReadings: Sendable {
     }
 
     /// Each number of pods that are there and that are ready, with each number of restarts and each word that a condition tells apart.
-    private static func pods(_ comparands: Comparands) -> [(text: String, facts: [String: Fact])] {
-        func numbers(_ compared: Comparands.Term?) -> [Int64] {
+    private static func pods(_ comparands: BoundaryValues) -> [(text: String, facts: [String: Fact])] {
+        func numbers(_ compared: BoundaryValues.Term?) -> [Int64] {
             self.wholeCuts(around: compared).filter { $0 >= 0 }
         }
         func words(_ field: String, usual: String) -> [String] {
@@ -151,7 +151,7 @@ struct OracleReadings: Sendable {
 
     /// As few numbers as tell apart what a field is compared with, for each target multiplies them: one on each side of every threshold, and that
     /// itself where one comparison alone does not decide to which side it belongs.
-    private static func sides(of field: String, _ comparands: Comparands) -> [Double] {
+    private static func sides(of field: String, _ comparands: BoundaryValues) -> [Double] {
         let comparisons = comparands.comparisons(of: [field])
         let thresholds = comparisons.flatMap(\.numbers).sorted()
         guard let least = thresholds.first, let most = thresholds.last else {
@@ -165,7 +165,7 @@ struct OracleReadings: Sendable {
     }
 
     /// Each number that the conditions name, and one below, above and between any two: all that comparisons can tell apart.
-    static func cuts(around compared: Comparands.Term?) -> [Double] {
+    static func cuts(around compared: BoundaryValues.Term?) -> [Double] {
         guard let sorted = compared?.numbers.union([0]).sorted() else {
             return [0]
         }
@@ -175,8 +175,8 @@ struct OracleReadings: Sendable {
     }
 
     /// The whole numbers that tell the same apart.
-    static func wholeCuts(around compared: Comparands.Term?) -> [Int64] {
-        Comparands.Term(numbers: Set(self.cuts(around: compared))).wholeNumbers
+    static func wholeCuts(around compared: BoundaryValues.Term?) -> [Int64] {
+        BoundaryValues.Term(numbers: Set(self.cuts(around: compared))).wholeNumbers
     }
 
     private static func stranger(to words: [String]) -> String {

@@ -16,50 +16,50 @@ struct Partition: Sendable {
         }
     }
 
-    func inSync(_ world: AbstractWorld) -> [Int] {
+    func inSync(_ world: AbstractCluster) -> [Int] {
         self.replicas.enumerated().filter { !world[$1][isBehind: $0] }.map(\.element)
     }
 
     /// Whether the metadata says that a broker's replica works.
     ///
     /// A broker's offline log directory holds the partition that begins at that broker.
-    func isListed(_ broker: Int, _ world: AbstractWorld) -> Bool {
+    func isListed(_ broker: Int, _ world: AbstractCluster) -> Bool {
         world[broker].isListed && !(world[broker].hasOfflineDirectory && broker == self.replicas[0])
     }
 
-    private func works(_ broker: Int, _ world: AbstractWorld) -> Bool {
+    private func works(_ broker: Int, _ world: AbstractCluster) -> Bool {
         world[broker].isLively && self.isListed(broker, world)
     }
 
-    private func hasLeader(_ world: AbstractWorld) -> Bool {
+    private func hasLeader(_ world: AbstractCluster) -> Bool {
         self.replicas.enumerated().contains { !world[$1][isBehind: $0] && self.works($1, world) }
     }
 
     /// A replica that is not listed leaves the ISR, as long as the partition has a leader.
-    func shrink(_ world: inout AbstractWorld) {
+    func shrink(_ world: inout AbstractCluster) {
         for (rank, broker) in self.replicas.enumerated() where !self.isListed(broker, world) && self.hasLeader(world) {
             world[broker][isBehind: rank] = true
         }
     }
 
     /// Whether a broker has a replica that cannot lead, while nobody else does.
-    func waits(despite broker: Int, _ world: AbstractWorld) -> Bool {
+    func waits(despite broker: Int, _ world: AbstractCluster) -> Bool {
         self.replicas.contains(broker) && !self.inSync(world).contains(broker) && !self.hasLeader(world)
     }
 
-    func mayCatchUp(_ broker: Int, _ world: AbstractWorld) -> Bool {
+    func mayCatchUp(_ broker: Int, _ world: AbstractCluster) -> Bool {
         let isBehind = self.replicas.firstIndex(of: broker).map { world[broker][isBehind: $0] } ?? false
         return isBehind && self.works(broker, world) && self.hasLeader(world)
     }
 
-    func catchUp(_ broker: Int, _ world: inout AbstractWorld) {
+    func catchUp(_ broker: Int, _ world: inout AbstractCluster) {
         if self.mayCatchUp(broker, world), let rank = self.replicas.firstIndex(of: broker) {
             world[broker][isBehind: rank] = false
         }
     }
 
     /// The last one stays, and leads with nothing when it is back.
-    func empty(_ broker: Int, _ world: inout AbstractWorld) {
+    func empty(_ broker: Int, _ world: inout AbstractCluster) {
         if let rank = self.replicas.firstIndex(of: broker), self.inSync(world) != [broker] {
             world[broker][isBehind: rank] = true
         }

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 
 /// What a probe would see, by the field names of `ResultTypes`; what it could not see is left out.
-extension WorldRules {
+extension ClusterModel {
     static let silence: [String: Fact] = ["problem": .string("timed out")]
     private static let foreign: [String: Fact] = ["problem": .string("it speaks another protocol")]
     /// Time is reduced to order: who answers does so at once.
@@ -16,9 +16,9 @@ extension WorldRules {
 
     func facts(
         of index: Int,
-        asking question: ProbeOrder.Question,
+        asking question: ProbeRequest.Question,
         _ node: NodeState,
-        _ world: AbstractWorld
+        _ world: AbstractCluster
     ) -> [String: Fact] {
         guard !node.isCut else {
             return Self.silence
@@ -47,7 +47,7 @@ extension WorldRules {
         }
     }
 
-    private func asksAboutDisk(_ question: ProbeOrder.Question) -> Bool {
+    private func asksAboutDisk(_ question: ProbeRequest.Question) -> Bool {
         self.kafka.fullDisk?.isAsked(by: question) ?? false
     }
 
@@ -57,7 +57,7 @@ extension WorldRules {
     }
 
     /// As the monitor of the node would find them out.
-    func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractWorld) -> [String: Fact] {
+    func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractCluster) -> [String: Fact] {
         guard !node.isCut else {
             return Self.silence
         }
@@ -73,7 +73,7 @@ extension WorldRules {
                 return ["problem": .string("it has no monitor in the inventory")]
             }
             let reports = monitors.map { monitor in
-                let question: ProbeOrder.Question =
+                let question: ProbeRequest.Question =
                     switch monitor.probe {
                     case .kafka(let ask): .kafka(ask)
                     case .tcp(let port): .tcp(port: port)
@@ -100,7 +100,7 @@ extension WorldRules {
     static let znodes: Int64 = 137
     private static let emptyTree: Int64 = 5
 
-    private func zookeeperFacts(_ index: Int, _ node: NodeState, _ asked: [ZooKeeperQuestion]) -> [String: Fact] {
+    private func zookeeperFacts(_ index: Int, _ node: NodeState, _ asked: [ZooKeeperProbeSpec]) -> [String: Fact] {
         let ask = asked.isEmpty ? [.srvr] : asked
         var facts: [String: Fact] = ["problem": .string("")]
         if ask.contains(.diskEpoch) {
@@ -137,7 +137,7 @@ extension WorldRules {
     /// How the node could look to a probe that is wrong: as another state, a late one included, or not at all.
     ///
     /// The truth can be among them. Each has its place whatever the node is, so that a lie is the same one in a world of which less is known.
-    func guises(of index: Int, in world: AbstractWorld) -> [(state: NodeState, text: String)] {
+    func guises(of index: Int, in world: AbstractCluster) -> [(state: NodeState, text: String)] {
         let truth = world[index]
         var up = truth
         up.phase = .up

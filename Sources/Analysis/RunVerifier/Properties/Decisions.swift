@@ -25,7 +25,7 @@ struct Decisions: Sendable {
     /// Steps with a look of whose answers not all combinations were tried.
     var cutShort: Set<StepName> = []
 
-    mutating func take(_ note: RunNote, _ places: StepPlaces) {
+    mutating func take(_ note: RunNote, _ places: StepLocations) {
         switch note {
         case .left(let key, let outcome, let reason) where !key.isUndo:
             let step = places.step(key)
@@ -90,7 +90,7 @@ struct Decisions: Sendable {
     }
 }
 
-extension StepPlaces {
+extension StepLocations {
     /// Whether a `choose` gave this reason because a condition was unknown.
     fileprivate func isUnknown(_ reason: String, at step: StepName) -> Bool {
         guard case .choose(let action) = self.plan.states.first(where: { $0.state.step == step })?.state.action else {

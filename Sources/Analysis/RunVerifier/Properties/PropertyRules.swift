@@ -74,7 +74,7 @@ final class PropertyRules: Sendable {
     let orders: [Order]
     /// Of orders whose steps stand in one loop, the innermost: each iteration has to keep them by itself.
     let loops: [(first: StepName, then: StepName, loop: StepName)]
-    let places: StepPlaces
+    let places: StepLocations
     private let roles: [StepName: Role]
     /// By step: the states whose acts may be the same command.
     private let kin: [StepName: [StateID]]
@@ -85,7 +85,7 @@ final class PropertyRules: Sendable {
     private let passed: UInt64
 
     init(_ walked: Plan) {
-        self.places = StepPlaces(walked)
+        self.places = StepLocations(walked)
         let plan = self.places.plan
         self.plan = plan
         let acts = plan.states.filter { $0.state.action.acting != nil }

@@ -10,7 +10,7 @@ struct PropertySubjects {
     /// Whether a path that the search did not try could change the verdict.
     let dependsOnPaths: Bool
 
-    init(of property: Property, in plan: Plan, _ rules: WorldRules) {
+    init(of property: Property, in plan: Plan, _ rules: ClusterModel) {
         func steps(_ isMeant: (EffectClass) -> Bool) -> Set<StateID> {
             Set(plan.states.filter { $0.state.action.acting.map { isMeant($0.effect) } ?? false }.map(\.id))
         }

@@ -11,7 +11,7 @@ struct Vacuity {
     let exploration: Exploration
 
     init(_ verification: Verification, _ exploration: Exploration) {
-        self.plan = StepPlaces(verification.binding.plan).plan
+        self.plan = StepLocations(verification.binding.plan).plan
         self.exploration = exploration
     }
 

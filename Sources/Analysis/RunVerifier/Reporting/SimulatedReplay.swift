@@ -12,23 +12,23 @@ import RunVocabulary
 /// probes see of members and brokers, and whether data is harmed, the simulator says.
 struct SimulatedReplay {
     private let setting: SearchSetting
-    private var desk: Desk
-    private var world: DirectedWorld
+    private var desk: RunSearchState
+    private var world: SteppedCluster
     private var downByUs: Set<NodeName> = []
     private var findings: [Finding] = []
     /// Where it did not go as in the search; nothing more is played from there.
     private(set) var parting: String?
 
-    init(_ setting: SearchSetting, world: AbstractWorld) {
+    init(_ setting: SearchSetting, world: AbstractCluster) {
         self.setting = setting
-        self.desk = Desk(setting.binding)
+        self.desk = RunSearchState(setting.binding)
         let beginnings = setting.rules.kinds.enumerated().map { index, kind in
             let isBehind =
                 world[index].phase == .down && setting.rules.partitions.contains { $0.waits(despite: index, world) }
             return isBehind ? .behind : world[index].beginning(as: kind)
         }
         let rules = setting.rules
-        self.world = DirectedWorld(
+        self.world = SteppedCluster(
             setting.binding.inventory,
             beginnings,
             minInSyncReplicas: rules.kafka.minInSyncReplicas,
@@ -79,7 +79,7 @@ struct SimulatedReplay {
     }
 
     /// Gives the run what `other` has just been given, as it is in this world.
-    mutating func follow(_ move: Move, _ event: Desk.Event, beside other: Desk) {
+    mutating func follow(_ move: Move, _ event: RunSearchState.Event, beside other: RunSearchState) {
         guard self.parting == nil else {
             return
         }
@@ -103,7 +103,7 @@ struct SimulatedReplay {
         }
     }
 
-    private mutating func complete(_ act: Act) {
+    private mutating func complete(_ act: Action) {
         let effect = act.effectOnNode(in: self.setting.binding.inventory)
         if let node = act.target, [.stops, .restarts, .wipes].contains(effect), !self.world.isDown(node) {
             self.downByUs.insert(node)
@@ -111,7 +111,7 @@ struct SimulatedReplay {
         self.world.complete(act)
     }
 
-    private func truthFindings(_ act: Act) -> [Finding] {
+    private func truthFindings(_ act: Action) -> [Finding] {
         let reports = self.setting.binding.inventory.nodes.map { node in
             ProbeReport(target: node.name, facts: self.world.observedFacts(of: node.name))
         }
@@ -122,7 +122,7 @@ struct SimulatedReplay {
             + harmed.map { Finding(property: $0, text: "") }
     }
 
-    private func report(for said: ProbeReport, _ ask: Desk.Ask) -> ProbeReport {
+    private func report(for said: ProbeReport, _ ask: RunSearchState.Ask) -> ProbeReport {
         guard let node = said.target else {
             return said
         }
@@ -146,9 +146,9 @@ struct SimulatedReplay {
     }
 }
 
-extension Desk {
+extension RunSearchState {
     /// Whether the same moves can come next, and mean the same.
-    fileprivate func waits(like other: Desk) -> Bool {
+    fileprivate func waits(like other: RunSearchState) -> Bool {
         let asks = [self, other].map { desk in desk.asks.reduce(into: StateFingerprint()) { $1.mix(into: &$0) } }
         return asks[0] == asks[1] && self.whereabouts == other.whereabouts && self.clocks == other.clocks
             && self.machine.doubts.count == other.machine.doubts.count
@@ -161,7 +161,7 @@ extension Desk {
 }
 
 extension NodeState {
-    fileprivate func beginning(as kind: WorldRules.Kind) -> NodeBeginning {
+    fileprivate func beginning(as kind: ClusterModel.Kind) -> NodeInitialState {
         guard self.phase == .down else {
             return self.isCut ? .cut : .up
         }
@@ -172,8 +172,8 @@ extension NodeState {
     }
 }
 
-extension WorldRules.Progress {
-    fileprivate func cue(_ rules: WorldRules) -> DirectedWorld.Cue {
+extension ClusterModel.Progress {
+    fileprivate func cue(_ rules: ClusterModel) -> SteppedCluster.Cue {
         switch self {
         case .starts(let node): .hasStarted(rules.name(node))
         case .election: .election(winner: nil)

@@ -22,7 +22,7 @@ package struct Trace: Sendable {
 
     package var lines: [Line]
     package var violation: String
-    package var luck: Luck
+    package var luck: FaultBudget
     /// The states of the plan that were walked through, for a drawing.
     package var path: [StepName]
     /// Whether a fresh machine, given the same events, was at every step what the search had it to be.
@@ -40,7 +40,7 @@ package struct Trace: Sendable {
     init(
         lines: [Line],
         violation: String,
-        luck: Luck,
+        luck: FaultBudget,
         path: [StepName],
         isFaithful: Bool,
         isConfirmed: Bool,
@@ -130,7 +130,7 @@ struct TraceBuilder {
         let (states, before) = self.way(to: violation.state)
         let choices = before + [violation.choice]
         var replay = TraceReplay(self.explorer, world: self.explorer.world(of: states[0]))
-        var luck = Luck()
+        var luck = FaultBudget()
         for (state, choice) in zip(states, choices) {
             replay.compare(with: state)
             let moves = self.explorer.moves(of: state)

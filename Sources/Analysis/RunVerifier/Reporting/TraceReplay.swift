@@ -9,8 +9,8 @@ import RunVocabulary
 /// A run and a world, moved together as the search moved them, without any of its tables.
 struct TraceReplay {
     private let explorer: Explorer
-    private var desk: Desk
-    private var world: AbstractWorld
+    private var desk: RunSearchState
+    private var world: AbstractCluster
     private(set) var simulated: SimulatedReplay
     private(set) var lines: [Trace.Line] = []
     private(set) var path: [StepName] = []
@@ -21,9 +21,9 @@ struct TraceReplay {
     /// When each step was entered, in the time that is told.
     private var entered: [StepKey: Instant] = [:]
 
-    init(_ explorer: Explorer, world: AbstractWorld) {
+    init(_ explorer: Explorer, world: AbstractCluster) {
         self.explorer = explorer
-        self.desk = Desk(explorer.setting.binding)
+        self.desk = RunSearchState(explorer.setting.binding)
         self.world = world
         self.simulated = SimulatedReplay(explorer.setting, world: world)
         let unwell = explorer.setting.rules.kinds.indices.compactMap {
@@ -125,7 +125,7 @@ struct TraceReplay {
 
     private mutating func say(
         _ text: String,
-        line: StepPlaces.Spot? = nil,
+        line: StepLocations.Spot? = nil,
         importance: Int,
         isBadLuck: Bool = false
     ) {
@@ -141,7 +141,7 @@ struct TraceReplay {
         )
     }
 
-    private func line(of key: StepKey) -> StepPlaces.Spot? {
+    private func line(of key: StepKey) -> StepLocations.Spot? {
         self.explorer.setting.properties.places[key]
     }
 
@@ -198,11 +198,11 @@ struct TraceReplay {
         }
     }
 
-    private var openLine: StepPlaces.Spot? {
+    private var openLine: StepLocations.Spot? {
         self.desk.machine.stepsUnderWay.last.flatMap { self.line(of: $0) }
     }
 
-    private mutating func tellAnswer(_ ask: Int, _ variant: Int, _ lie: Move.Lie?) {
+    private mutating func tellAnswer(_ ask: Int, _ variant: Int, _ lie: Move.FalseReport?) {
         let (rules, oracle) = (self.explorer.setting.rules, self.explorer.setting.oracle)
         var targets: [NodeName] = []
         if case .observe(_, let nodes) = self.desk.asks[ask] {
@@ -256,8 +256,8 @@ struct TraceReplay {
     }
 }
 
-extension Desk.Ask {
-    var act: Act? {
+extension RunSearchState.Ask {
+    var act: Action? {
         switch self {
         case .act(let act), .running(let act, _), .inquiry(let act, _, _): act
         case .look, .observe, .gate, .notice: nil
@@ -265,7 +265,7 @@ extension Desk.Ask {
     }
 }
 
-extension Act {
+extension Action {
     fileprivate var words: String {
         "'\(self.summary)' on \(self.target?.text ?? "the engine's machine")"
     }
@@ -289,7 +289,7 @@ extension Move.Ending {
     }
 }
 
-extension WorldRules.Fault {
+extension ClusterModel.Fault {
     fileprivate var text: String {
         switch self {
         case .dies: "dies"
@@ -303,7 +303,7 @@ extension WorldRules.Fault {
     }
 }
 
-extension WorldRules {
+extension ClusterModel {
     func text(of progress: Progress) -> String {
         switch progress {
         case .starts(let index): "\(self.name(index)) has started"
@@ -317,7 +317,7 @@ extension WorldRules {
     }
 
     /// Who leads, where it is not who usually does.
-    fileprivate func leadership(in world: AbstractWorld) -> String {
+    fileprivate func leadership(in world: AbstractCluster) -> String {
         let leader = self.leader(world).flatMap { $0 == self.members.last(where: { world[$0].isLively }) ? nil : $0 }
         let controllers = Set(self.brokers + self.controllers).sorted().filter { world[$0].isFavoured }
         return (leader.map { "; \(self.name($0)) leads" } ?? "")
@@ -325,7 +325,7 @@ extension WorldRules {
     }
 
     /// How much is not well; to have lost data counts for more than to be down.
-    func unwell(in world: AbstractWorld) -> Int {
+    func unwell(in world: AbstractCluster) -> Int {
         self.kinds.indices.reduce(0) { sum, index in
             let isLost = self.kinds[index] == .member && world[index].content < NodeState.wholeContent
             return sum + (self.description(of: index, in: world) == nil ? 0 : isLost ? 2 : 1)
@@ -333,7 +333,7 @@ extension WorldRules {
     }
 
     /// What is not well, in the words of a report.
-    func trouble(in world: AbstractWorld) -> String {
+    func trouble(in world: AbstractCluster) -> String {
         var all = self.kinds.indices.compactMap { self.description(of: $0, in: world) }
         let starting = self.kinds.indices.filter { world[$0].phase == .starting && !world[$0].isCut }
         all += starting.map { "\(self.name($0)) is starting" }
@@ -346,7 +346,7 @@ extension WorldRules {
     }
 
     /// Nothing for a node that is well.
-    func description(of index: Int, in world: AbstractWorld) -> String? {
+    func description(of index: Int, in world: AbstractCluster) -> String? {
         let node = world[index]
         if node.isCut {
             return "\(self.name(index)) is cut off"

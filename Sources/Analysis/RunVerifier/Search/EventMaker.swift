@@ -10,7 +10,7 @@ import RunVocabulary
 ///
 /// What a node says hangs on few bits of it as a rule, so the same facts are handed out again.
 struct EventMaker: Sendable {
-    private let rules: WorldRules
+    private let rules: ClusterModel
     private let oracle: Oracle
     private let checksPorts: Bool
     private var known: [Look: [String: Fact]] = [:]
@@ -21,7 +21,7 @@ struct EventMaker: Sendable {
         self.checksPorts = setting.assumptions.isConfigured
     }
 
-    mutating func event(for move: Move, at desk: Desk, _ world: AbstractWorld) -> Desk.Event {
+    mutating func event(for move: Move, at desk: RunSearchState, _ world: AbstractCluster) -> RunSearchState.Event {
         switch move {
         case .started: .started
         case .resumed: .resumed
@@ -49,7 +49,7 @@ struct EventMaker: Sendable {
         }
     }
 
-    private func report(_ ask: Desk.Ask, _ ending: Move.Ending, printing text: Int = 0) -> CommandReport {
+    private func report(_ ask: RunSearchState.Ask, _ ending: Move.Ending, printing text: Int = 0) -> CommandReport {
         guard let act = ask.act else {
             preconditionFailure("only acts end")
         }
@@ -58,16 +58,16 @@ struct EventMaker: Sendable {
     }
 
     private mutating func reports(
-        _ ask: Desk.Ask,
+        _ ask: RunSearchState.Ask,
         _ variant: Int,
-        _ lie: Move.Lie?,
-        _ world: AbstractWorld
+        _ lie: Move.FalseReport?,
+        _ world: AbstractCluster
     ) -> [ProbeReport] {
         switch ask {
         case .observe(_, let nodes):
             return nodes.enumerated().map { position, name in
                 guard let index = self.rules.index(of: name) else {
-                    return ProbeReport(target: name, facts: WorldRules.silence)
+                    return ProbeReport(target: name, facts: ClusterModel.silence)
                 }
                 let node = self.seen(index, position, lie, world)
                 return ProbeReport(target: name, facts: self.observedFacts(of: index, node, world))
@@ -79,7 +79,7 @@ struct EventMaker: Sendable {
             let hasText = self.oracle.hasText(order.question)
             let text = hasText ? self.oracle.texts[variant / ways] : ""
             guard !order.targets.isEmpty else {
-                let facts = self.oracle.facts(variant % ways, saying: text, for: order.question) ?? WorldRules.silence
+                let facts = self.oracle.facts(variant % ways, saying: text, for: order.question) ?? ClusterModel.silence
                 return [ProbeReport(target: nil, facts: facts)]
             }
             var rest = variant % ways
@@ -98,21 +98,21 @@ struct EventMaker: Sendable {
 
     private mutating func report(
         _ name: NodeName,
-        _ question: ProbeOrder.Question,
+        _ question: ProbeRequest.Question,
         _ said: [String: Fact]?,
         _ position: Int,
-        _ lie: Move.Lie?,
-        _ world: AbstractWorld
+        _ lie: Move.FalseReport?,
+        _ world: AbstractCluster
     ) -> ProbeReport {
         guard let index = self.rules.index(of: name) else {
-            return ProbeReport(target: name, facts: WorldRules.silence)
+            return ProbeReport(target: name, facts: ClusterModel.silence)
         }
         if self.checksPorts, let facts = question.missingPortFacts(on: self.rules.inventory.nodes[index]) {
             return ProbeReport(target: name, facts: facts)
         }
         let node = self.seen(index, position, lie, world)
         if !node.isCut, node.phase != .up, question.isHTTP(to: self.rules.inventory.nodes[index]) {
-            return ProbeReport(target: name, facts: ProbeOrder.Question.refusedFacts)
+            return ProbeReport(target: name, facts: ProbeRequest.Question.refusedFacts)
         }
         var facts = self.facts(of: index, asking: question, node, world)
         if let said, !node.isCut {
@@ -130,7 +130,7 @@ struct EventMaker: Sendable {
     /// What was asked, and all of the world that can show in the answer.
     private struct Look: Hashable {
         let question: UInt64
-        var world = AbstractWorld()
+        var world = AbstractCluster()
 
         func hash(into hasher: inout Hasher) {
             hasher.combine(self.question ^ self.world.spread)
@@ -140,7 +140,7 @@ struct EventMaker: Sendable {
     /// So many answers are kept.
     private static let knownLimit = 10_000
 
-    private mutating func answer(to look: Look, _ make: (WorldRules) -> [String: Fact]) -> [String: Fact] {
+    private mutating func answer(to look: Look, _ make: (ClusterModel) -> [String: Fact]) -> [String: Fact] {
         if let facts = self.known[look] {
             return facts
         }
@@ -152,7 +152,7 @@ struct EventMaker: Sendable {
         return facts
     }
 
-    private mutating func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractWorld) -> [String: Fact] {
+    private mutating func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractCluster) -> [String: Fact] {
         var look = Look(question: UInt64(index) << 32 | UInt64(node.visible))
         for other in self.rules.controllers.contains(index) ? self.rules.controllers : [] {
             look.world.nodes[other] = world[other].visible
@@ -162,19 +162,20 @@ struct EventMaker: Sendable {
 
     private mutating func facts(
         of index: Int,
-        asking question: ProbeOrder.Question,
+        asking question: ProbeRequest.Question,
         _ node: NodeState,
-        _ world: AbstractWorld
+        _ world: AbstractCluster
     ) -> [String: Fact] {
         var look = Look(question: UInt64(index) << 32 | UInt64(node.visible))
         switch question {
         case .zookeeper(let asked):
             let followers = node.role == .leading ? UInt64(self.rules.followers(world)) : 0
             look = Look(
-                question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperQuestion.allCases) << 44
+                question: look.question | followers << 16 | 1 << 40 | Self.mask(asked, ZooKeeperProbeSpec.allCases)
+                    << 44
             )
         case .kafka(let asked):
-            look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaQuestion.allCases) << 44)
+            look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaProbeSpec.allCases) << 44)
             // A broker tells of the others, too.
             look.world.nodes = world.nodes & SIMD16(repeating: NodeState.visibleBits)
         case .tcp, .http, .tls, .prometheus, .dns, .jmx, .kubernetes, .ssh:
@@ -192,7 +193,7 @@ struct EventMaker: Sendable {
         return mask
     }
 
-    private func seen(_ index: Int, _ position: Int, _ lie: Move.Lie?, _ world: AbstractWorld) -> NodeState {
+    private func seen(_ index: Int, _ position: Int, _ lie: Move.FalseReport?, _ world: AbstractCluster) -> NodeState {
         guard let lie, lie.target == position else {
             return world[index]
         }
@@ -203,10 +204,10 @@ struct EventMaker: Sendable {
 extension PropertyRules {
     /// The act is about to be sent: what must hold in the world, whatever the run has seen of it.
     func truthFindings(
-        _ act: Act,
+        _ act: Action,
         _ machine: RunMachine,
-        _ rules: WorldRules,
-        _ world: AbstractWorld
+        _ rules: ClusterModel,
+        _ world: AbstractCluster
     ) -> [Finding] {
         let reports = rules.kinds.indices.map { index in
             ProbeReport(target: rules.name(index), facts: rules.observedFacts(of: index, world[index], world))
@@ -215,7 +216,7 @@ extension PropertyRules {
     }
 
     func truthFindings(
-        _ act: Act,
+        _ act: Action,
         _ machine: RunMachine,
         seeing reports: [ProbeReport],
         trouble: () -> String

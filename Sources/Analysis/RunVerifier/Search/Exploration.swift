@@ -78,7 +78,7 @@ package struct Exploration: Sendable {
     }
 }
 
-extension SearchPart {
+extension SearchShard {
     /// How many states there are with each step under way, the innermost one.
     fileprivate var statesByStep: [StepName: Int] {
         var counts = [Int](repeating: 0, count: self.desks.count)

@@ -7,7 +7,7 @@ import RunVocabulary
 import Synchronization
 
 /// Calls `body` with each number below the count, at the same time as far as there are cores.
-package typealias Crew = @Sendable (_ count: Int, _ body: @Sendable (Int) -> Void) -> Void
+package typealias ParallelRunner = @Sendable (_ count: Int, _ body: @Sendable (Int) -> Void) -> Void
 
 /// Goes through every state of plan × world within the assumptions, least bad luck first.
 ///
@@ -16,7 +16,7 @@ package typealias Crew = @Sendable (_ count: Int, _ body: @Sendable (Int) -> Voi
 ///               ▲────────────────────────────────────────────────────────────────────────────────────────────────────┘
 /// ```
 ///
-/// The states are shared out among a fixed number of parts (``SearchPart``), by what the run is in them, whatever the number of cores: what is
+/// The states are shared out among a fixed number of parts (``SearchShard``), by what the run is in them, whatever the number of cores: what is
 /// found, and in which order, does not depend on who was faster.
 struct Explorer: Sendable {
     struct Violation: Sendable {
@@ -36,10 +36,10 @@ struct Explorer: Sendable {
         case memoryLimit
     }
 
-    private final class Desktop: Sendable {
-        let part: Mutex<SearchPart>
+    private final class RunStateTable: Sendable {
+        let part: Mutex<SearchShard>
 
-        init(_ part: SearchPart) {
+        init(_ part: SearchShard) {
             self.part = Mutex(part)
         }
     }
@@ -49,23 +49,23 @@ struct Explorer: Sendable {
     private static let worthSharing = 32
 
     let setting: SearchSetting
-    private(set) var parts: [SearchPart]
+    private(set) var parts: [SearchShard]
     private(set) var ending = Ending.complete
 
-    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: Lateness) {
+    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: DeadlinePolicy) {
         let setting = SearchSetting(binding, assumptions, lateness: lateness)
         self.setting = setting
-        self.parts = (0..<Self.partCount).map { SearchPart(setting, number: $0, of: Self.partCount) }
+        self.parts = (0..<Self.partCount).map { SearchShard(setting, number: $0, of: Self.partCount) }
     }
 
     /// Asks `mayGoOn` now and then whether there is memory left.
     mutating func explore(
-        from worlds: [AbstractWorld],
-        with crew: @escaping Crew,
+        from worlds: [AbstractCluster],
+        with crew: @escaping ParallelRunner,
         while mayGoOn: @escaping @Sendable () -> Bool
     ) {
-        let desk = Desk(self.setting.binding)
-        let desktops = self.parts.map { Desktop($0) }
+        let desk = RunSearchState(self.setting.binding)
+        let desktops = self.parts.map { RunStateTable($0) }
         // Let go of them, so that they are changed in place.
         self.parts = []
         for desktop in desktops {
@@ -78,7 +78,7 @@ struct Explorer: Sendable {
                 break
             }
             let waiting = desktops.reduce(0) { $0 + $1.part.withLock { $0.queue.waiting(at: layer) } }
-            let helpers: Crew = waiting < Self.worthSharing ? Self.alone : crew
+            let helpers: ParallelRunner = waiting < Self.worthSharing ? Self.alone : crew
             helpers(desktops.count) { number in
                 desktops[number].part.withLock { $0.expand(layer, while: mayGoOn) }
             }
@@ -101,7 +101,7 @@ struct Explorer: Sendable {
         self.parts = desktops.map { $0.part.withLock { $0 } }
     }
 
-    static let alone: Crew = { count, body in
+    static let alone: ParallelRunner = { count, body in
         for number in 0..<count {
             body(number)
         }
@@ -120,21 +120,21 @@ struct Explorer: Sendable {
     }
 
     /// The moves of a state in the order in which the search numbers them.
-    func moves(of state: Int) -> [(move: Move, luck: Luck)] {
+    func moves(of state: Int) -> [(move: Move, luck: FaultBudget)] {
         let place = self.find(state)
         var part = self.parts[place.part]
         part.fill(from: part.store.key(at: place.index), part.store.price(at: place.index))
-        return part.choices.map { ($0.move, Luck(packed: $0.price)) }
+        return part.choices.map { ($0.move, FaultBudget(packed: $0.price)) }
     }
 
-    func world(of state: Int) -> AbstractWorld {
+    func world(of state: Int) -> AbstractCluster {
         let place = self.find(state)
         let part = self.parts[place.part]
         return part.worlds[part.store.key(at: place.index).world]
     }
 
     /// What of this world can still matter in the state.
-    func settled(_ world: AbstractWorld, at state: Int) -> AbstractWorld {
+    func settled(_ world: AbstractCluster, at state: Int) -> AbstractCluster {
         let place = self.find(state)
         let part = self.parts[place.part]
         let desk = part.store.key(at: place.index).desk

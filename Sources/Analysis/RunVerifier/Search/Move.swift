@@ -7,13 +7,13 @@ import RunVocabulary
 
 /// One thing that can happen next, in a form that says which and needs no memory of its own.
 enum Move: Hashable, Sendable {
-    case fault(WorldRules.Fault, node: Int)
-    case progress(WorldRules.Progress)
+    case fault(ClusterModel.Fault, node: Int)
+    case progress(ClusterModel.Progress)
     case started
     case resumed
     case cancelled
     /// The answer to a look; `variant` picks among what programs without physics can say.
-    case answer(ask: Int, variant: Int, lie: Lie?)
+    case answer(ask: Int, variant: Int, lie: FalseReport?)
     case began(ask: Int)
     case ended(ask: Int, Ending)
     /// It is done, and has printed one of the texts that are tried.
@@ -28,7 +28,7 @@ enum Move: Hashable, Sendable {
     case deadline(Int)
     case settled(Int, happened: Bool)
 
-    struct Lie: Hashable, Sendable {
+    struct FalseReport: Hashable, Sendable {
         var target: Int
         var guise: Int
     }
@@ -57,7 +57,7 @@ enum Move: Hashable, Sendable {
         }
 
         /// What is heard of the act: of a request it is a status of HTTP.
-        func report(on act: Act) -> CommandReport {
+        func report(on act: Action) -> CommandReport {
             switch self {
             case .done, .doneBefore: CommandReport(.exited(status: act.command.successStatus))
             case .failed: CommandReport(.exited(status: act.command.failureStatus))
@@ -84,7 +84,7 @@ extension Move {
     }
 }
 
-extension Act.Command {
+extension Action.Command {
     var successStatus: Int {
         if case .request(let request) = self { request.expected.first?.lowerBound ?? 200 } else { 0 }
     }

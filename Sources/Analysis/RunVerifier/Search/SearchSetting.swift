@@ -16,7 +16,7 @@ final class SearchSetting: Sendable {
 
     let binding: RunBinding
     let assumptions: Assumptions
-    let rules: WorldRules
+    let rules: ClusterModel
     /// A bit for each member.
     let membersMask: UInt16
     let properties: PropertyRules
@@ -24,7 +24,7 @@ final class SearchSetting: Sendable {
     let harm: KafkaHarm
     let view: PlanRelevance
     let limited: [Limited]
-    let lateness: Lateness
+    let lateness: DeadlinePolicy
     /// By the name of a selection: its nodes, a bit each.
     private let selections: [String: UInt16]
     /// States that ask how partitions are replicated, or may wipe a replica.
@@ -40,10 +40,10 @@ final class SearchSetting: Sendable {
     /// The most luck that may be spent, packed.
     let limits: UInt16
 
-    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: Lateness) {
-        let rules = WorldRules(binding.inventory, kafka: assumptions.kafka)
+    init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: DeadlinePolicy) {
+        let rules = ClusterModel(binding.inventory, kafka: assumptions.kafka)
         let properties = PropertyRules(binding.plan)
-        var desk = Desk(binding)
+        var desk = RunSearchState(binding)
         try? desk.handle(.started, properties)
         var limited: [Limited] = []
         for (index, property) in binding.plan.properties.enumerated() {
@@ -96,12 +96,12 @@ final class SearchSetting: Sendable {
     }
 
     /// What tells of a member's data, or of who leads.
-    private static let dataFields = WorldRules.leaderFields.union([
+    private static let dataFields = ClusterModel.leaderFields.union([
         "data", "epoch", "zxid", "node_count", "cluster_id", "mode",
     ])
 
     /// The nodes whose changes can make a difference to an act on one: which replica stays in an ISR depends on the order in which they go.
-    func neighbours(of act: Act) -> UInt16 {
+    func neighbours(of act: Action) -> UInt16 {
         let target = act.target.flatMap(self.rules.index).map { [$0] } ?? []
         let nodes = self.rules.neighbours(of: target, asksCluster: false)
         return act.effectClass.takesDown && !self.asksReplication.isEmpty ? self.rules.everything(behind: nodes) : nodes
@@ -112,12 +112,12 @@ final class SearchSetting: Sendable {
         !self.asksMetadata.isDisjoint(with: live.states)
     }
 
-    func fingerprint(of desk: Desk) -> StateFingerprint {
+    func fingerprint(of desk: RunSearchState) -> StateFingerprint {
         desk.fingerprint(self.view, self.properties)
     }
 
     /// What of the world can still make a difference from this place of the plan on; nothing stands for a run that is over.
-    func keeping(_ live: PlanRelevance.Live?) -> WorldKeeping {
+    func keeping(_ live: PlanRelevance.Live?) -> RelevanceMask {
         let all = self.rules.mask(self.rules.kinds.indices)
         guard self.assumptions.isReduced, !self.judgesTruth else {
             return .everything
@@ -136,7 +136,7 @@ final class SearchSetting: Sendable {
                 !self.touchesMembers.isDisjoint(with: live.states)
                     || self.view.reads(anyOf: Self.dataFields, from: live)
             } ?? false
-        var keeping = WorldKeeping(bits: SIMD16(repeating: 0), whileOursAreEmpty: SIMD16(repeating: 0))
+        var keeping = RelevanceMask(bits: SIMD16(repeating: 0), whileOursAreEmpty: SIMD16(repeating: 0))
         for (index, kind) in self.rules.kinds.enumerated() {
             let isLimited = self.limited.contains { $0.nodes.contains(index) }
             var bits: UInt16 = isLimited ? .max : ~NodeState.downByUsBit
@@ -155,7 +155,7 @@ final class SearchSetting: Sendable {
     }
 
     /// What is wrong with the step from one world to another, whatever the run knows.
-    func findings(_ before: AbstractWorld, _ after: AbstractWorld) -> [Finding] {
+    func findings(_ before: AbstractCluster, _ after: AbstractCluster) -> [Finding] {
         guard before != after else {
             return []
         }
@@ -187,7 +187,7 @@ final class SearchSetting: Sendable {
 }
 
 extension PlanAction {
-    fileprivate var kafkaQuestions: [KafkaQuestion]? {
+    fileprivate var kafkaQuestions: [KafkaProbeSpec]? {
         let probe: ProbeSpecification? =
             switch self {
             case .probe(let action): action.probe

@@ -18,7 +18,7 @@ package struct CaseReport: Hashable, Sendable {
     package var name: Spanned<String>
     /// The one that the case failed with, or the first.
     package var seed: UInt64
-    package var result: RehearsalResult
+    package var result: SimulationResult
     package var failures: [Failure]
     /// What was expected beside what happened.
     package var comparison: [ComparisonRow]
@@ -40,7 +40,7 @@ extension TestCase {
         var assumptions: [String] = []
         var diagnostics: [Diagnostic] = []
         for seed in self.seeds {
-            let (result, found) = Rehearsal.run(plan, in: self.scenario, seed: seed)
+            let (result, found) = Simulation.run(plan, in: self.scenario, seed: seed)
             if diagnostics.isEmpty {
                 diagnostics = found.filter { !$0.isForCaseToJudge }
             }
@@ -49,7 +49,7 @@ extension TestCase {
             }
             walked.formUnion(plan.walked(by: result))
             assumptions += result.assumptions.filter { !assumptions.contains($0) }
-            let judged = Judge(self.expectation, result, at: self.name.span)
+            let judged = ExpectationChecker(self.expectation, result, at: self.name.span)
             var report = CaseReport(
                 name: self.name,
                 seed: seed,
@@ -84,14 +84,14 @@ extension Diagnostic {
 }
 
 /// Holds a rehearsal against what was expected of it.
-struct Judge {
+struct ExpectationChecker {
     private(set) var failures: [CaseReport.Failure] = []
     private(set) var rows: [ComparisonRow] = []
     private let expectation: Expectation
-    private let result: RehearsalResult
+    private let result: SimulationResult
     private let span: SourceSpan
 
-    init(_ expectation: Expectation, _ result: RehearsalResult, at span: SourceSpan) {
+    init(_ expectation: Expectation, _ result: SimulationResult, at span: SourceSpan) {
         self.expectation = expectation
         self.result = result
         self.span = span
@@ -175,11 +175,11 @@ struct Judge {
     }
 
     private mutating func judge(
-        _ list: WantedList?,
+        _ list: ExpectedEvents?,
         _ key: String,
         _ noun: String,
         _ comparison: inout Comparison,
-        _ isMember: (RehearsalResult.Moment.What) -> Bool
+        _ isMember: (SimulationResult.Moment.What) -> Bool
     ) {
         guard let list else {
             return
@@ -223,7 +223,7 @@ struct Judge {
     }
 }
 
-extension RehearsalResult {
+extension SimulationResult {
     package var endingWord: Expectation.Ending {
         self.ending.word
     }
@@ -237,7 +237,7 @@ extension RehearsalResult {
     }
 }
 
-extension RehearsalResult.Ending {
+extension SimulationResult.Ending {
     fileprivate var word: Expectation.Ending {
         switch self {
         case .ended(let outcome, _):

@@ -101,7 +101,7 @@ struct CELChecker {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Slip? = nil
+        slip: CELProblem.Typo? = nil
     ) -> CELType {
         self.problems.append(CELProblem(kind, message, at: range, help: help, slip: slip))
         return .error
@@ -183,7 +183,7 @@ struct CELChecker {
                     : names.isEmpty ? nil : "the names here are \(known)",
             slip: isFunction || fields.count > 1
                 ? nil
-                : fields.first.map { CELProblem.Slip(written: name, meant: $0) }
+                : fields.first.map { CELProblem.Typo(written: name, meant: $0) }
                     ?? Suggestion.slip(for: name, among: names + ["true", "false", "null"])
         )
     }

@@ -52,9 +52,9 @@ enum Suggestion {
     }
 
     /// The slip of the pen that a name probably is, or what it is in another language.
-    static func slip(for name: String, among candidates: some Sequence<String>) -> CELProblem.Slip? {
+    static func slip(for name: String, among candidates: some Sequence<String>) -> CELProblem.Typo? {
         let meant = self.synonyms[name].flatMap { candidates.contains($0) ? $0 : nil }
-        return (meant ?? self.closest(to: name, among: candidates)).map { CELProblem.Slip(written: name, meant: $0) }
+        return (meant ?? self.closest(to: name, among: candidates)).map { CELProblem.Typo(written: name, meant: $0) }
     }
 
     /// `did you mean 'x'?`, ready to be a problem's help.

@@ -58,7 +58,7 @@ struct CELLexer {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Slip? = nil
+        slip: CELProblem.Typo? = nil
     ) {
         guard self.problems.count < CELLimits.problems else {
             return
@@ -218,7 +218,7 @@ struct CELLexer {
             self.position += 1
         }
         let word = CELValue.quoted(String(self.text(start..<self.position).prefix(12))).dropFirst().dropLast()
-        let slip = meant.map { CELProblem.Slip(written: String(word), meant: $0) }
+        let slip = meant.map { CELProblem.Typo(written: String(word), meant: $0) }
         self.report("unexpected '\(word)'", at: start..<self.position, help: help, slip: slip)
         self.append(.invalid, from: start)
     }

@@ -237,7 +237,7 @@ extension CELParser {
             self.report("unexpected 'in'", at: token.range, help: "'in' stands between a value and a list")
             return self.invalid(at: token.range)
         case "not" where self.isAtOperand:
-            self.report("unexpected 'not'", at: token.range, slip: CELProblem.Slip(written: name, meant: "!"))
+            self.report("unexpected 'not'", at: token.range, slip: CELProblem.Typo(written: name, meant: "!"))
             return self.parseMember()
         default: break
         }

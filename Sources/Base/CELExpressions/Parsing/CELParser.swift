@@ -118,7 +118,7 @@ struct CELParser {
         _ message: String,
         at range: Range<Int>,
         help: String? = nil,
-        slip: CELProblem.Slip? = nil,
+        slip: CELProblem.Typo? = nil,
         _ kind: CELProblem.Kind = .syntax
     ) {
         guard self.problems.count < CELLimits.problems else {
@@ -168,15 +168,15 @@ struct CELParser {
     }
 
     /// What other languages write as a word.
-    private static func symbol(for token: CELToken) -> CELProblem.Slip? {
+    private static func symbol(for token: CELToken) -> CELProblem.Typo? {
         guard case .identifier(let word) = token.kind else {
             return nil
         }
         switch word {
-        case "and", "AND": return CELProblem.Slip(written: word, meant: "&&")
-        case "or", "OR": return CELProblem.Slip(written: word, meant: "||")
-        case "is": return CELProblem.Slip(written: word, meant: "==")
-        case "not": return CELProblem.Slip(written: word, meant: "!")
+        case "and", "AND": return CELProblem.Typo(written: word, meant: "&&")
+        case "or", "OR": return CELProblem.Typo(written: word, meant: "||")
+        case "is": return CELProblem.Typo(written: word, meant: "==")
+        case "not": return CELProblem.Typo(written: word, meant: "!")
         default: return nil
         }
     }

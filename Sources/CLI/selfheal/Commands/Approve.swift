@@ -54,7 +54,7 @@ struct VoteArguments: ParsableArguments {
             comment: self.comment,
             speakingFor: self.other
         )
-        let answer = try await OperatorWord.answer(configuration) { line throws(EngineError) in
+        let answer = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(vote)
         }
         Terminal.output(answer.text.printableLines)
@@ -83,13 +83,13 @@ struct Approve: AsyncParsableCommand {
             digest = try await self.showQuestion(configuration)
         }
         try await self.vote.send(.granted, digest: digest, configuration)
-        await StoreStanding(configuration: configuration).mentionFreeze()
+        await StoreState(configuration: configuration).mentionFreeze()
     }
 
     /// Shows the open question, asks for confirmation, and returns the question's digest.
     private func showQuestion(_ configuration: SelfhealConfiguration) async throws -> String? {
         let request = OperatorRequest.question(run: self.vote.run, step: self.vote.step)
-        let question = try await OperatorWord.answer(configuration) { line throws(EngineError) in
+        let question = try await OperatorOptions.answer(configuration) { line throws(EngineError) in
             try await line.send(request)
         }
         Terminal.say(question.text.printableLines)

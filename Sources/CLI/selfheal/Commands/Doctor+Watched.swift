@@ -14,7 +14,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 /// Tries what the watched runbooks rely on: the configured monitors, and the users that their steps become.
-struct WatchedTrial {
+struct WatchedRunbookChecks {
     let configuration: SelfhealConfiguration
     /// The nodes that already have a finding, and are not tried again.
     let unreachable: Set<String>
@@ -57,7 +57,7 @@ struct WatchedTrial {
     private func users(_ runner: LiveProbeRunner) async -> [Finding] {
         var findings: [Finding] = []
         for (become, nodes) in self.usersOfSteps.sorted(by: { $0.key.user < $1.key.user }) {
-            var order = ProbeOrder(question: .ssh(["true"]), targets: nodes.sorted(), timeout: self.timeout)
+            var order = ProbeRequest(question: .ssh(["true"]), targets: nodes.sorted(), timeout: self.timeout)
             order.become = .user(become)
             for report in await runner.probe(order, in: self.configuration.inventory)
             where report.facts["exit_status"] != .int(0) {
@@ -74,8 +74,8 @@ struct WatchedTrial {
         let inventory = self.configuration.inventory
         var users: [Become: Set<NodeName>] = [:]
         for plan in self.configuration.watchedRunbooks.compactMap({ RunbookFile.load($0.value).plan }) {
-            let settled = SettledPlan(plan, by: self.configuration).plan
-            let binding = FittingPlan.binding(of: settled, requestedBy: Engine.watchName, self.configuration)
+            let settled = ResolvedPlan(plan, by: self.configuration).plan
+            let binding = PreparedRun.binding(of: settled, requestedBy: Engine.watchName, self.configuration)
             for step in PlanPreview(of: binding).steps {
                 let own: BecomeChoice? = if case .run(let action) = step.state.action { action.become } else { nil }
                 let nodes = (step.targets?.candidates ?? []).filter {

@@ -46,30 +46,30 @@ struct DoctorCommand: AsyncParsableCommand {
         let examination = try await self.examine()
         switch self.format {
         case .json: Terminal.output(examination.json(version: Selfheal.version).prettyText)
-        case .text: Terminal.output(ExaminationText(examination, width: Terminal.width(of: STDOUT_FILENO)).text)
+        case .text: Terminal.output(DoctorReportText(examination, width: Terminal.width(of: STDOUT_FILENO)).text)
         }
         if !examination.problems.isEmpty {
             throw ExitCode.answerIsNo
         }
     }
 
-    private func examine() async throws -> Examination {
+    private func examine() async throws -> DoctorReport {
         let isThere = access(self.configuration.resolvedPath, F_OK) == 0
         guard self.configuration.isNamed || isThere else {
-            return Examination(libraries: await Self.libraries())
+            return DoctorReport(libraries: await Self.libraries())
         }
         let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
         async let libraries = Self.libraries()
-        let outlook = await StoreOutlook.of(
+        let outlook = await StoreStatus.of(
             folder: configuration.storeFolder,
             doubtful: RunState.endedInDoubt.rawValue
         )
-        let freeze = await StoreStanding(configuration: configuration).freeze()
+        let freeze = await StoreState(configuration: configuration).freeze()
         async let clusterID = self.clusterID(in: configuration.inventory)
         async let complete = ChannelFacts.checking(configuration, within: self.timeout.length.duration)
         let hosts = try await self.hosts(configuration)
         let others = incomplete.map { ChannelFacts(name: $0.name, kind: $0.kind, missing: $0.missing) }
-        var examination = Examination(
+        var examination = DoctorReport(
             libraries: await libraries,
             hosts: hosts.map { HostFinding($0) },
             store: StoreFinding(StoreFacts(outlook, folder: configuration.storeFolder, freeze: freeze)),
@@ -81,7 +81,7 @@ struct DoctorCommand: AsyncParsableCommand {
             + ServiceFiles.findings(ofWatching: configuration, incomplete)
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
-        let trial = WatchedTrial(configuration: configuration, unreachable: unreachable, timeout: limit)
+        let trial = WatchedRunbookChecks(configuration: configuration, unreachable: unreachable, timeout: limit)
         examination.prerequisites += try await trial.findings()
         return examination
     }
@@ -107,7 +107,7 @@ struct DoctorCommand: AsyncParsableCommand {
             Terminal.say("\(error)")
             throw ExitCode.weFailed
         }
-        let visits = HostVisits(client: client, limit: self.timeout.length)
+        let visits = HostInspector(client: client, limit: self.timeout.length)
         let family = await StoredIncarnations.knownFamily(inStoreAt: configuration.storeFolder)
         let facts = await visits.visit(configuration.inventory.nodes, family: family)
         await client.shutDown()
@@ -145,7 +145,7 @@ struct DoctorCommand: AsyncParsableCommand {
 }
 
 extension StoreFacts {
-    init(_ outlook: StoreOutlook, folder: String, freeze: String?) {
+    init(_ outlook: StoreStatus, folder: String, freeze: String?) {
         let state: State =
             switch outlook.state {
             case .missing(let nearest, let isWritable): .missing(nearest: nearest, isWritable: isWritable)

@@ -154,7 +154,7 @@ struct Eval: ParsableCommand {
         guard let root = document.root, document.isUsable else {
             return .failure(Refusal(files: [document.file], diagnostics: document.diagnostics))
         }
-        do throws(CELExchange.Mistake) {
+        do throws(CELExchange.ParseError) {
             return .success(try CELExchange.bindings(root))
         } catch {
             let diagnostic = Diagnostic.badBinding(error.message, at: error.span)

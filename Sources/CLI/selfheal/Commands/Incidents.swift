@@ -83,7 +83,7 @@ struct Incidents: ParsableCommand {
             Terminal.write(DiagnosticRenderer(files: runbook.files).render(runbook.diagnostics), to: STDERR_FILENO)
             throw ExitCode.askedWrongly
         }
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: self.seed, countsToll: true)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, countsToll: true)
         guard let result else {
             Terminal.write(DiagnosticRenderer(files: []).render(diagnostics), to: STDERR_FILENO)
             throw ExitCode.askedWrongly

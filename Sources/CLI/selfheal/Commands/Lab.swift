@@ -4,7 +4,7 @@
 import ArgumentParser
 import CLinux
 import Glibc
-import PracticeCluster
+import LabCluster
 import RunJournal
 
 struct Lab: AsyncParsableCommand {
@@ -17,7 +17,7 @@ struct Lab: AsyncParsableCommand {
         ]
     )
 
-    struct FolderOption: ParsableArguments {
+    struct DirectoryOption: ParsableArguments {
         @Option(help: "The lab's directory.")
         var folder = LabOptions.defaultFolder
     }
@@ -65,7 +65,7 @@ struct Lab: AsyncParsableCommand {
     static func reporting<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()
-        } catch let error as PracticeClusterError {
+        } catch let error as LabError {
             Terminal.say(error.message)
             switch error.code {
             case .badOption, .folderTaken, .notALab, .unknownName, .insideLab: throw ExitCode.askedWrongly
@@ -77,7 +77,7 @@ struct Lab: AsyncParsableCommand {
     /// Refuses while an engine is at work there: its run would fail at hosts that are gone, and its journal would go with the folder.
     static func requireNoEngine(in folder: String) async throws {
         let store = "\(folder)/store"
-        guard let process = await StoreOutlook.of(folder: store).engine else {
+        guard let process = await StoreStatus.of(folder: store).engine else {
             return
         }
         Terminal.say("process \(process) is the engine of a run on this practice cluster; nothing was taken down")
@@ -89,7 +89,7 @@ struct Lab: AsyncParsableCommand {
 struct LabUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(commandName: "up", abstract: "Start the lab.")
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     @Option(parsing: .unconditional, help: "The number of ZooKeeper members: 3 or 5.")
     var members = 3
@@ -106,7 +106,7 @@ struct LabUp: AsyncParsableCommand {
         options.brokers = self.brokers
         options.kafka = self.kafka.setup
         let ready = options
-        let cluster = try await Lab.reporting { try await PracticeCluster.up(ready) { Terminal.say($0) } }
+        let cluster = try await Lab.reporting { try await LabCluster.up(ready) { Terminal.say($0) } }
         let status = try await Lab.reporting { try await cluster.status() }
         Terminal.output(status.text)
         Terminal.say("configuration: \(cluster.configurationPath)")
@@ -119,13 +119,13 @@ struct LabStatusCommand: AsyncParsableCommand {
         abstract: "Show the lab's processes, quorum and replication."
     )
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
     func run() async throws {
-        let status = try await Lab.reporting { try await PracticeCluster.open(self.folder.folder).status() }
+        let status = try await Lab.reporting { try await LabCluster.open(self.folder.folder).status() }
         switch self.format {
         case .text: Terminal.output(status.text)
         case .json: Terminal.output(status.json)
@@ -150,11 +150,11 @@ struct LabBreak: AsyncParsableCommand {
     @Option(help: "A member or broker to break instead of the default ones. Repeatable.")
     var member: [String] = []
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     func run() async throws {
         let done = try await Lab.reporting {
-            try await PracticeCluster.open(self.folder.folder).breakNow(
+            try await LabCluster.open(self.folder.folder).breakNow(
                 self.mode,
                 members: self.member.isEmpty ? nil : self.member
             )
@@ -175,10 +175,10 @@ struct LabHeal: AsyncParsableCommand {
         abstract: "Repair the lab without a runbook: resume frozen processes and start stopped ones."
     )
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     func run() async throws {
-        let done = try await Lab.reporting { try await PracticeCluster.open(self.folder.folder).heal() }
+        let done = try await Lab.reporting { try await LabCluster.open(self.folder.folder).heal() }
         for act in done.acts {
             Terminal.output(act)
         }
@@ -191,12 +191,12 @@ struct LabDown: AsyncParsableCommand {
         abstract: "Stop the lab's processes and delete its directory."
     )
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     func run() async throws {
         try await Lab.requireNoEngine(in: self.folder.folder)
         let wasThere = try await Lab.reporting {
-            try await PracticeCluster.down(folder: self.folder.folder) { Terminal.say($0) }
+            try await LabCluster.down(folder: self.folder.folder) { Terminal.say($0) }
         }
         Terminal.say(wasThere ? "down" : "there is no practice cluster in \(self.folder.folder)")
     }

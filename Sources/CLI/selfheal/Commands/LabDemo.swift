@@ -3,7 +3,7 @@
 
 import ArgumentParser
 import Glibc
-import PracticeCluster
+import LabCluster
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -40,7 +40,7 @@ struct LabDemo: AsyncParsableCommand {
 
     @OptionGroup(title: "Kafka, for the story 'cascade'") var kafka: Lab.KafkaOptions
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     @Flag(help: "Stop the lab afterwards and delete its journal.")
     var takeDown = false
@@ -71,7 +71,7 @@ struct LabDemo: AsyncParsableCommand {
         Terminal.say(before.text)
         let configuration = try ConfigurationOption.parse(["--config", cluster.configurationPath]).load()
         Self.title("Selfheal watches")
-        let watch = try await DemoWatch.start(configuration, self.watched(plan, in: cluster))
+        let watch = try await DemoDaemon.start(configuration, self.watched(plan, in: cluster))
         // The first decision about a runbook comes when every node that it asks of has been seen.
         _ = try await watch.next("decision")
         let mode = self.breakMode
@@ -115,7 +115,7 @@ struct LabDemo: AsyncParsableCommand {
 
     // MARK: Chapters
 
-    private func up() async throws -> PracticeCluster {
+    private func up() async throws -> LabCluster {
         let setup = self.story == .cascade ? self.kafka.setup ?? KafkaSetup() : nil
         if let setup {
             Self.title(
@@ -138,15 +138,15 @@ struct LabDemo: AsyncParsableCommand {
             standInCommand: [try ExecutablePath.own(), "lab", "stand-in"]
         )
         options.kafka = setup
-        return try await Lab.reporting { try await PracticeCluster.up(options) { Terminal.say($0) } }
+        return try await Lab.reporting { try await LabCluster.up(options) { Terminal.say($0) } }
     }
 
     private func down() async throws {
-        _ = try await Lab.reporting { try await PracticeCluster.down(folder: self.folder.folder) { _ in } }
+        _ = try await Lab.reporting { try await LabCluster.down(folder: self.folder.folder) { _ in } }
     }
 
     /// The runbook with values that suit a practice cluster: what is waited for in production is waited for here, too, but not as long.
-    private func watched(_ plan: Plan, in cluster: PracticeCluster) throws -> WatchDaemon.Runbook {
+    private func watched(_ plan: Plan, in cluster: LabCluster) throws -> Daemon.Runbook {
         let settings = [
             "settle_time=2s", "broker_pause=500ms", "inter_recovery_delay=2s",
             "backup_folder=\(cluster.folder)/backups",
@@ -155,7 +155,7 @@ struct LabDemo: AsyncParsableCommand {
         if self.story == .cascade {
             Terminal.say("The demo shortens the runbook's waits: \(known.joined(separator: ", ")).")
         }
-        return WatchDaemon.Runbook(
+        return Daemon.Runbook(
             plan: plan,
             parameters: try ParameterValues.read(known, for: plan),
             source: RunbookFile.load(self.runbookPath).file.text
@@ -163,7 +163,7 @@ struct LabDemo: AsyncParsableCommand {
     }
 
     /// From the start of the run that the daemon begins to its end.
-    private func heal(_ watch: DemoWatch, _ plan: Plan) async throws -> RunID {
+    private func heal(_ watch: DemoDaemon, _ plan: Plan) async throws -> RunID {
         guard let run = try await watch.next("run_began").run else {
             throw ExitCode.weFailed
         }
@@ -199,7 +199,7 @@ struct LabDemo: AsyncParsableCommand {
         let (binding, events) = try await store.reporting { store in
             (try await store.binding(of: run), try await store.events(of: run))
         }
-        let story = RunStory(binding: binding, events: events)
+        let story = RunReport(binding: binding, events: events)
         Self.title("Summary")
         Terminal.say("What broke:    \(broken.acts.joined(separator: "; "))")
         Terminal.say("Noticed:       \(noticed.rounded) after the break; healed \(healed.rounded) after it")
@@ -231,7 +231,7 @@ struct WallTime {
     }
 }
 
-extension RunStory {
+extension RunReport {
     /// Each step with its outcome and time.
     var steps: [String] {
         self.toldLines.compactMap { line in

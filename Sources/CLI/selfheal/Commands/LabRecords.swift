@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import PracticeCluster
+import LabCluster
 
 struct LabRecords: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -11,7 +11,7 @@ struct LabRecords: AsyncParsableCommand {
         discussion: "Needs a lab with real brokers. The exit status is 1 if an acknowledged record is lost."
     )
 
-    @OptionGroup var folder: Lab.FolderOption
+    @OptionGroup var folder: Lab.DirectoryOption
 
     @Option(help: ArgumentHelp("Count acknowledgements and pauses from this Unix time on.", valueName: "seconds"))
     var since: UInt32?
@@ -21,7 +21,7 @@ struct LabRecords: AsyncParsableCommand {
 
     func run() async throws {
         let writes = try await Lab.reporting {
-            try await PracticeCluster.open(self.folder.folder).auditWrites(since: self.since)
+            try await LabCluster.open(self.folder.folder).auditWrites(since: self.since)
         }
         switch self.format {
         case .text:

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import PracticeBrokers
+import LabBrokers
 
 /// The process that stands in for a Kafka server in a lab; it ends on SIGTERM.
 struct LabStandIn: ParsableCommand {
@@ -59,7 +59,7 @@ struct LabStandIn: ParsableCommand {
         setting.minISR = self.minISR
         setting.logDirectories = self.logDir
         setting.metadataDirectory = self.metadataDir
-        do throws(BrokerHall.Refusal) {
+        do throws(BrokerRegistry.Refusal) {
             try StandInProcess.run(setting)
         } catch {
             Terminal.say(error.description)
@@ -67,8 +67,8 @@ struct LabStandIn: ParsableCommand {
         }
     }
 
-    private static func places(_ texts: [String], option: String) throws -> [Int32: KafkaPlace] {
-        var places: [Int32: KafkaPlace] = [:]
+    private static func places(_ texts: [String], option: String) throws -> [Int32: KafkaListenerAddress] {
+        var places: [Int32: KafkaListenerAddress] = [:]
         for text in texts {
             let words = text.split(separator: "=", maxSplits: 1)
             guard words.count == 2, let id = Int32(words[0]) else {
@@ -79,10 +79,10 @@ struct LabStandIn: ParsableCommand {
         return places
     }
 
-    private static func place(_ text: Substring, option: String) throws -> KafkaPlace {
+    private static func place(_ text: Substring, option: String) throws -> KafkaListenerAddress {
         guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
             throw ValidationError("\(option) needs ADDRESS:PORT")
         }
-        return KafkaPlace(host: String(text[..<colon]), port: port)
+        return KafkaListenerAddress(host: String(text[..<colon]), port: port)
     }
 }

@@ -7,7 +7,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 /// What the commands share that say something to a run.
-enum OperatorWord {
+enum OperatorOptions {
     static func send(
         _ request: OperatorRequest,
         _ option: ConfigurationOption,
@@ -27,7 +27,7 @@ enum OperatorWord {
     private static func send(
         _ option: ConfigurationOption,
         _ isBrake: Bool,
-        _ ask: (OperatorLine) async throws(EngineError) -> OperatorAnswer
+        _ ask: (OperatorClient) async throws(EngineError) -> OperatorAnswer
     ) async throws {
         let configuration = try isBrake ? option.loadForStore() : option.loadForOperator()
         Terminal.output(try await self.answer(configuration, ask).text.printableLines)
@@ -38,10 +38,10 @@ enum OperatorWord {
     /// A refusal is printed and ends the command.
     static func answer(
         _ configuration: SelfhealConfiguration,
-        _ ask: (OperatorLine) async throws(EngineError) -> OperatorAnswer
+        _ ask: (OperatorClient) async throws(EngineError) -> OperatorAnswer
     ) async throws -> OperatorAnswer {
         do throws(EngineError) {
-            let answer = try await ask(OperatorLine(configuration: configuration) { Terminal.say($0) })
+            let answer = try await ask(OperatorClient(configuration: configuration) { Terminal.say($0) })
             guard answer.isDone else {
                 Terminal.say(answer.text)
                 throw EngineError("")
@@ -76,7 +76,7 @@ struct Cancel: AsyncParsableCommand {
     @OptionGroup var configuration: ConfigurationOption
 
     func run() async throws {
-        try await OperatorWord.send(
+        try await OperatorOptions.send(
             .cancel(run: self.run, because: self.because),
             self.configuration,
             evenIfWrong: true
@@ -125,7 +125,7 @@ struct Settle: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await OperatorWord.send(
+        try await OperatorOptions.send(
             .settle(
                 run: self.run,
                 step: self.step,

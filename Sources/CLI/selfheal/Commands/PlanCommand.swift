@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import ClusterWatch
 import Glibc
+import Monitoring
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -36,7 +36,7 @@ struct PlanCommand: AsyncParsableCommand {
 
     func run() async throws {
         let (configuration, incomplete) = try self.configuration.loadWithIncompleteChannels()
-        let fitting = try FittingPlan.load(
+        let fitting = try PreparedRun.load(
             self.file,
             run: RunID("plan"),
             parameters: self.parameters,
@@ -51,7 +51,7 @@ struct PlanCommand: AsyncParsableCommand {
         }
     }
 
-    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ watch: WatchSettings) {
+    private func printText(_ preview: PlanPreview, _ binding: RunBinding, _ watch: MonitorSettings) {
         let limits = watch.touch
         let plan = binding.plan
         Terminal.output("\(plan.runbook): \(plan.title)")
@@ -106,7 +106,7 @@ extension PlanCommand {
     }
 
     /// What no runbook can switch off, and the first target that it would stop; `null` where there is none.
-    private func limits(of preview: PlanPreview, _ binding: RunBinding, _ watch: WatchSettings) -> JSON {
+    private func limits(of preview: PlanPreview, _ binding: RunBinding, _ watch: MonitorSettings) -> JSON {
         let limits = watch.touch
         let guards = PlanGuards.lines(for: preview, of: binding, watch)
         let number = { (limit: Int?) in limit.map { JSON.int(Int64($0)) } ?? .null }
@@ -130,7 +130,7 @@ extension PlanCommand {
     private func excess(
         of preview: PlanPreview,
         _ binding: RunBinding,
-        _ limits: TouchLimits
+        _ limits: BlastRadiusLimits
     ) -> Excess? {
         for isCertain in [true, false] {
             var touched: Set<NodeName> = []
@@ -278,12 +278,12 @@ extension RegionRole {
     }
 }
 
-extension Act.Command {
-    fileprivate func line(with setting: Act.Setting) -> String {
+extension Action.Command {
+    fileprivate func line(with setting: Action.Setting) -> String {
         self.headline + (setting.details.isEmpty ? "" : "  (\(setting.details.joined(separator: ", ")))")
     }
 
-    fileprivate func json(with setting: Act.Setting) -> [JSONMember] {
+    fileprivate func json(with setting: Action.Setting) -> [JSONMember] {
         let environment = setting.environment.map { JSONMember($0.name, .string($0.value)) }
         return [
             JSONMember("command", .string(self.text)), setting.become.map { JSONMember("become", .string($0.user)) },

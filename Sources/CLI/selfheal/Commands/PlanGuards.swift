@@ -1,14 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunVocabulary
 
 /// What the engine looks at right before each command that takes a node down, as far as a plan can tell.
 enum PlanGuards {
-    static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: WatchSettings) -> [String] {
+    static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: MonitorSettings) -> [String] {
         let (inventory, panicThreshold) = (binding.inventory, watch.panicThreshold)
         var lines: [String] = []
         var isOfCompany = false
@@ -33,7 +33,7 @@ enum PlanGuards {
             }
             isOfCompany =
                 isOfCompany
-                || nodes.contains { CompanyMargin(taking: $0, in: inventory, threshold: panicThreshold) != nil }
+                || nodes.contains { PeerGroupMargin(taking: $0, in: inventory, threshold: panicThreshold) != nil }
         }
         if isOfCompany {
             lines.append(

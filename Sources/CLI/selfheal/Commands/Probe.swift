@@ -65,7 +65,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     @Option(
         help:
-            "The queries. zookeeper: \(known(ZooKeeperQuestion.self)); kafka: \(known(KafkaQuestion.self))."
+            "The queries. zookeeper: \(known(ZooKeeperProbeSpec.self)); kafka: \(known(KafkaProbeSpec.self))."
     )
     var ask: [String] = []
 
@@ -155,7 +155,7 @@ struct ProbeCommand: AsyncParsableCommand {
         )
         let reports: [ProbeReport]
         if let question {
-            var order = ProbeOrder(question: question, targets: nodes, timeout: timeout)
+            var order = ProbeRequest(question: question, targets: nodes, timeout: timeout)
             order.become = self.become.map { $0 == "none" ? BecomeChoice.none : .user(Become(user: $0)) }
             reports = await runner.probe(order, in: inventory)
         } else {
@@ -192,7 +192,7 @@ struct ProbeCommand: AsyncParsableCommand {
         return reports
     }
 
-    private func question() throws -> ProbeOrder.Question {
+    private func question() throws -> ProbeRequest.Question {
         switch self.kind {
         case .zookeeper:
             return .zookeeper(try self.questions(orElse: .srvr))
@@ -209,22 +209,22 @@ struct ProbeCommand: AsyncParsableCommand {
             }
             return .http(url: nil, port: port, path: self.path)
         case .tls:
-            return .tls(TLSQuestion(address: nil, port: try self.given(self.port, "port"), name: self.name))
+            return .tls(TLSProbeSpec(address: nil, port: try self.given(self.port, "port"), name: self.name))
         case .prometheus:
             return .prometheus(
-                PrometheusQuestion(url: try self.given(self.url, "url"), query: try self.given(self.query, "query"))
+                PrometheusProbeSpec(url: try self.given(self.url, "url"), query: try self.given(self.query, "query"))
             )
         case .kubernetes:
             guard (self.pod == nil) != (self.selector == nil) else {
                 throw ValidationError("'kubernetes' needs either --pod or --selector")
             }
             let namespace = try self.given(self.namespace, "namespace")
-            return .kubernetes(KubernetesQuestion(namespace: namespace, pod: self.pod, selector: self.selector))
+            return .kubernetes(KubernetesProbeSpec(namespace: namespace, pod: self.pod, selector: self.selector))
         case .dns:
-            return .dns(DNSQuestion(name: try self.given(self.name, "name"), type: self.type, server: self.server))
+            return .dns(DNSProbeSpec(name: try self.given(self.name, "name"), type: self.type, server: self.server))
         case .jmx:
             return .jmx(
-                JMXQuestion(
+                JMXProbeSpec(
                     url: nil,
                     port: try self.given(self.port, "port"),
                     mbean: try self.given(self.mbean, "mbean"),

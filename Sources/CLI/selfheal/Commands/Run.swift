@@ -49,7 +49,7 @@ struct Run: AsyncParsableCommand {
 
     func run() async throws {
         let configuration = try self.configuration.load()
-        let binding = try FittingPlan.load(
+        let binding = try PreparedRun.load(
             self.file,
             run: RunNaming.fresh(),
             parameters: self.parameters,
@@ -57,11 +57,11 @@ struct Run: AsyncParsableCommand {
             configuration
         ).binding
         if self.dryRun {
-            await StoreStanding(configuration: configuration).mentionFreeze()
+            await StoreState(configuration: configuration).mentionFreeze()
             try await DryRun(binding: binding, configuration: configuration).run()
             return
         }
-        let handed = HandedSession(configuration, isQuiet: self.quiet)
+        let handed = RemoteSession(configuration, isQuiet: self.quiet)
         if let setting = self.configuration.layers.settingOfTheEngine, await handed.isWatched() {
             Terminal.say("a daemon has the store, and would not heed '--set \(setting)': nothing was started")
             Terminal.say("help: write it into the configuration, which the daemon reads again within a second")

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import ClusterWatch
 import Dispatch
 import Glibc
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -49,7 +49,7 @@ struct Serve: AsyncParsableCommand {
         try self.prepareLog(configuration)
         let target = LogTarget()
         target.adopt(self.logging(configuration))
-        let log = LogBook { target.write($0) }
+        let log = LogBuffer { target.write($0) }
         let engine: Engine
         do throws(EngineError) {
             engine = try Engine.open(configuration)
@@ -57,7 +57,7 @@ struct Serve: AsyncParsableCommand {
             Terminal.say(error.message)
             throw ExitCode.weFailed
         }
-        let manager = ServiceManager(environment: Environment.all, process: getpid())
+        let manager = SystemdNotifier(environment: Environment.all, process: getpid())
         let signals = self.endOnSignals(manager, log, engine) + [self.rereadOnSignal(files)]
         defer { withExtendedLifetime(signals) {} }
         engine.attachLog { request in
@@ -71,15 +71,15 @@ struct Serve: AsyncParsableCommand {
                 return nil
             }
         }
-        let daemon = WatchDaemon(
+        let daemon = Daemon(
             engine: engine,
             runbooks: runbooks,
-            surroundings: WatchDaemon.Surroundings(
+            surroundings: Daemon.Dependencies(
                 log: { log.add($0) },
                 observer: { ServiceObserver(run: $0, log: log) },
                 nextRun: { RunNaming.fresh() },
                 manager: manager,
-                source: WatchDaemon.Source(
+                source: Daemon.Source(
                     loaded: firstState,
                     state: { files.state },
                     load: {
@@ -124,7 +124,7 @@ struct Serve: AsyncParsableCommand {
         }
     }
 
-    private func sayWhatIsWatched(_ configuration: SelfhealConfiguration, _ runbooks: [WatchDaemon.Runbook]) {
+    private func sayWhatIsWatched(_ configuration: SelfhealConfiguration, _ runbooks: [Daemon.Runbook]) {
         let nodes = configuration.inventory.nodes.count { $0.monitor != nil }
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
         Terminal.say(
@@ -147,8 +147,11 @@ struct Serve: AsyncParsableCommand {
     /// The journal is on disk before anything is done, so the end may come at any moment, and is the same as a crash.
     ///
     /// The checkpoint only makes `selfheal.db` complete without its write-ahead log.
-    private func endOnSignals(_ manager: ServiceManager, _ log: LogBook, _ engine: Engine) -> [any DispatchSourceSignal]
-    {
+    private func endOnSignals(
+        _ manager: SystemdNotifier,
+        _ log: LogBuffer,
+        _ engine: Engine
+    ) -> [any DispatchSourceSignal] {
         [SIGINT, SIGTERM].map { number in
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number)
@@ -203,7 +206,7 @@ struct FreezeCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await OperatorWord.send(.freeze(because: self.because), self.configuration, evenIfWrong: true)
+        try await OperatorOptions.send(.freeze(because: self.because), self.configuration, evenIfWrong: true)
     }
 }
 
@@ -213,7 +216,7 @@ struct Unfreeze: AsyncParsableCommand {
     @OptionGroup var configuration: ConfigurationOption
 
     func run() async throws {
-        try await OperatorWord.send(.unfreeze, self.configuration)
+        try await OperatorOptions.send(.unfreeze, self.configuration)
     }
 }
 
@@ -230,6 +233,6 @@ struct Why: AsyncParsableCommand {
     @OptionGroup var configuration: ConfigurationOption
 
     func run() async throws {
-        try await OperatorWord.send(.why(runbook: self.runbook), self.configuration, evenIfWrong: true)
+        try await OperatorOptions.send(.why(runbook: self.runbook), self.configuration, evenIfWrong: true)
     }
 }

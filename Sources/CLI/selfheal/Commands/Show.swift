@@ -35,7 +35,7 @@ struct Runs: AsyncParsableCommand {
     func run() async throws {
         let configuration = try self.configuration.loadForStore()
         let store = try JournalReader.open(configuration)
-        let standing = StoreStanding(configuration: configuration)
+        let standing = StoreState(configuration: configuration)
         let isDriven = standing.engine != nil
         let runs = try await store.reporting { try await $0.runs(.latest(self.limit)) }
         switch self.format {
@@ -96,12 +96,12 @@ struct Show: AsyncParsableCommand {
         let (binding, events) = try await store.reporting { store in
             (try await store.binding(of: id), try await store.events(of: id))
         }
-        let story = RunStory(binding: binding, events: events)
+        let story = RunReport(binding: binding, events: events)
         switch self.format {
         case .json: Terminal.output(story.json(summary).prettyText)
         case .text:
-            let isDriven = StoreStanding(configuration: configuration).engine != nil
-            let manner = RunStory.Manner(isBrief: self.brief, isAbsolute: self.absolute, isDriven: isDriven)
+            let isDriven = StoreState(configuration: configuration).engine != nil
+            let manner = RunReport.Manner(isBrief: self.brief, isAbsolute: self.absolute, isDriven: isDriven)
             Terminal.output(story.text(summary, manner).printableLines)
         }
         if let problem = story.problem {
@@ -146,7 +146,7 @@ struct JournalReader {
 }
 
 /// A run told from its journal.
-struct RunStory {
+struct RunReport {
     struct Chapter {
         let event: RunEvent
         let effects: [RunEffect]

@@ -20,7 +20,7 @@ extension Simulate {
         _ renderer: DiagnosticRenderer
     ) async throws {
         let first = try await self.statistics(of: plan, in: scenario, given, renderer)
-        var second: RehearsalStatistics?
+        var second: SimulationStatistics?
         if let path = self.compare {
             var other = try RunbookFile.loadOrExit(path)
             other.settle(as: plan)
@@ -30,10 +30,10 @@ extension Simulate {
         case (.json, nil): Terminal.output(first.json.prettyText)
         case (.json, let second?): Terminal.output(JSON.array([first.json, second.json]).prettyText)
         case (.text, nil): Terminal.output(first.text)
-        case (.text, let second?): Terminal.output(RehearsalStatistics.comparison(first, second))
+        case (.text, let second?): Terminal.output(SimulationStatistics.comparison(first, second))
         }
         if let path = self.svg {
-            try self.write(RehearsalStatistics.svg([first, second].compactMap { $0 }), to: path)
+            try self.write(SimulationStatistics.svg([first, second].compactMap { $0 }), to: path)
         }
         guard [first, second ?? first].allSatisfy({ $0.wellCount == $0.count }) else {
             throw ExitCode.answerIsNo
@@ -59,9 +59,9 @@ extension Simulate {
         in scenario: Scenario,
         _ given: [String: String],
         _ renderer: DiagnosticRenderer
-    ) async throws -> RehearsalStatistics {
+    ) async throws -> SimulationStatistics {
         // What is wrong with runbook and scenario together is wrong with every seed, and said once.
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: self.seed, given: given)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given)
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
         }
@@ -77,13 +77,13 @@ extension Simulate {
         }
         let progress = Progress(of: self.runs)
         let cores = self.jobs ?? max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
-        return await withTaskGroup(of: RehearsalStatistics.self) { group in
+        return await withTaskGroup(of: SimulationStatistics.self) { group in
             var waiting = parts.makeIterator()
             func begin(_ seeds: Range<UInt64>) {
                 group.addTask {
-                    var statistics = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+                    var statistics = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
                     for seed in seeds {
-                        let (result, _) = Rehearsal.run(plan, in: scenario, seed: seed, given: given, countsToll: true)
+                        let (result, _) = Simulation.run(plan, in: scenario, seed: seed, given: given, countsToll: true)
                         if let result {
                             statistics.add(result)
                         }
@@ -94,7 +94,7 @@ extension Simulate {
             for seeds in (0..<cores).compactMap({ _ in waiting.next() }) {
                 begin(seeds)
             }
-            var sum = RehearsalStatistics(scenario: scenario.name, runbook: plan.source)
+            var sum = SimulationStatistics(scenario: scenario.name, runbook: plan.source)
             for await part in group {
                 sum.add(part)
                 progress.show(sum.count)

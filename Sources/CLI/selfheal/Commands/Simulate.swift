@@ -96,7 +96,7 @@ struct Simulate: AsyncParsableCommand {
             try await self.runMany(plan, scenario, given, renderer)
             return
         }
-        let (result, diagnostics) = Rehearsal.run(plan, in: scenario, seed: self.seed, given: given, countsToll: true)
+        let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given, countsToll: true)
         if let result {
             Terminal.output(self.format == .json ? result.json.prettyText : result.text)
         }

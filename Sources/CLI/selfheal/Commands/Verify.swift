@@ -114,16 +114,16 @@ struct Verify: ParsableCommand {
         var written = try RunbookFile.loadOrExit(self.file, self.format)
         let configuration = try self.configuration()
         if let configuration {
-            written = try FittingPlan.settle(written, by: configuration)
+            written = try PreparedRun.settle(written, by: configuration)
         }
         let plan = try SettingValues.settle(written, self.settings)
         let values = try ParameterValues.read(self.parameters, for: plan)
         let (kafka, counts) = (try self.kafka(), try self.counts(plan))
         let inventory =
             configuration.map {
-                PretendInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory)
+                SyntheticInventory.make(for: plan, parameters: values, counts: counts, from: $0.inventory)
             }
-            ?? PretendInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
+            ?? SyntheticInventory.make(for: plan, parameters: values, counts: counts, kafka: kafka)
         var assumptions = try self.assumptions(plan, nodes: inventory.nodes.map(\.name.text))
         assumptions.kafka = kafka
         assumptions.isConfigured = configuration != nil
@@ -289,8 +289,8 @@ struct Verify: ParsableCommand {
         for text in self.begin {
             let (name, value) = try self.pair(text, "--begin", plan, nodes: nodes)
             assumptions.begin[name] = try value.split(separator: ",").map { word in
-                guard let beginning = Assumptions.Beginning(rawValue: String(word)) else {
-                    let known = Assumptions.Beginning.allCases.map(\.rawValue).joined(separator: ", ")
+                guard let beginning = Assumptions.InitialState(rawValue: String(word)) else {
+                    let known = Assumptions.InitialState.allCases.map(\.rawValue).joined(separator: ", ")
                     try self.refuse("'\(word)' is none of \(known)")
                 }
                 return beginning
@@ -300,10 +300,10 @@ struct Verify: ParsableCommand {
     }
 
     private func number(_ number: Int?, _ option: String) throws -> Int? {
-        guard let number, !(0...Int(Luck.limit)).contains(number) else {
+        guard let number, !(0...Int(FaultBudget.limit)).contains(number) else {
             return number
         }
-        try self.refuse("'\(option) \(number)' is no number from 0 to \(Luck.limit)")
+        try self.refuse("'\(option) \(number)' is no number from 0 to \(FaultBudget.limit)")
     }
 
     private func pair(

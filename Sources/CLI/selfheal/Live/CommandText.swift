@@ -5,7 +5,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-extension Act.Command {
+extension Action.Command {
     /// The whole command, as it would be typed in a shell.
     var text: String {
         guard case .script(let script, _) = self else {
@@ -31,7 +31,7 @@ extension Act.Command {
     }
 }
 
-extension Act.Setting {
+extension Action.Setting {
     /// The user, directory, environment and input of a command, where they are not the defaults.
     var details: [String] {
         [
@@ -42,13 +42,13 @@ extension Act.Setting {
     }
 }
 
-extension Act.Variable {
+extension Action.Variable {
     fileprivate var assignment: String {
         "\(self.name)=\(ShellWords.quote(self.value))"
     }
 }
 
-extension Act.Request {
+extension Action.Request {
     /// The request without the values of its headers, which often hold credentials.
     fileprivate var text: String {
         let headers = self.headers.isEmpty ? "" : "  headers \(self.headers.map(\.name).joined(separator: ", "))"

@@ -73,7 +73,7 @@ struct ConfigurationOption: ParsableArguments {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
         if let partial = loaded.partial, loaded.configuration == nil,
             loaded.diagnostics.allSatisfy({ $0.severity != .error || loaded.isAboutMissingValue($0) }),
-            StoreStanding(configuration: partial).engine != nil
+            StoreState(configuration: partial).engine != nil
         {
             // The running engine decides by its own configuration.
             return partial

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import ClusterWatch
 import CurlTransfer
 import LiveProbes
+import Monitoring
 import Probes
 import RunCore
 import RunPlan

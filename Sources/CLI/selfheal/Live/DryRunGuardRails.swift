@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -19,7 +19,7 @@ struct DryRunGuardRails {
 
     private var admission: Admission
     private var ledger = ChangeLedger()
-    private let limits: TouchLimits
+    private let limits: BlastRadiusLimits
     private let freeze: Freeze?
     private let probes: AdmissionProbes
     /// Time stands still, so that a node that the dry run would have stopped stays absent.
@@ -28,7 +28,7 @@ struct DryRunGuardRails {
     private var hasStarted = false
 
     init(_ binding: RunBinding, _ configuration: SelfhealConfiguration, probes: AdmissionProbes, now: Instant) async {
-        let (watch, store) = (configuration.watch, StoreStanding(configuration: configuration))
+        let (watch, store) = (configuration.watch, StoreState(configuration: configuration))
         self.admission = Admission(binding, isUnattended: false, panicThreshold: watch.panicThreshold)
         self.limits = watch.touch
         self.freeze = await store.currentFreeze()
@@ -40,7 +40,7 @@ struct DryRunGuardRails {
     }
 
     /// Judges an action, and supposes that it was carried out unless it is refused.
-    mutating func judge(_ act: Act) async -> Verdict {
+    mutating func judge(_ act: Action) async -> Verdict {
         var ticket = self.ledger.announce(act, in: self.admission.inventory, at: self.now)
         let checks = self.admission.checks(for: act)
         // After a supposed start the probes would show too few nodes, and could cause a refusal that the real run would not meet.

@@ -22,7 +22,7 @@ struct LiveSession {
         } catch {
             Terminal.say(error.message)
             if error.isHeld {
-                Terminal.say("help: \(await StoreStanding(configuration: configuration).holder())")
+                Terminal.say("help: \(await StoreState(configuration: configuration).holder())")
             }
             throw ExitCode.weFailed
         }
@@ -93,7 +93,7 @@ struct LiveSession {
 
     /// Drives the run to its end and exits with what it came to; *despite doubt* it begins although an earlier run left something in doubt.
     func finish(_ run: RunID, despiteDoubt: Bool = false) async throws {
-        await StoreStanding(configuration: self.engine.configuration).mentionFreeze()
+        await StoreState(configuration: self.engine.configuration).mentionFreeze()
         let interrupts = self.listenForInterrupts(run)
         let asking = TerminalApprovals(engine: self.engine, run: run).start()
         defer {

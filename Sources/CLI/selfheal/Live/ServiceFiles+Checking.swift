@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import Doctor
+import Monitoring
 import RunPlan
 import RunbookSource
 import SelfhealConfiguration
@@ -31,7 +31,7 @@ extension ServiceFiles {
     }
 
     /// With the gate in front, the people and channels of `watch:` are compared with the configuration like a runbook's own.
-    static func asked(_ plan: Plan, _ watch: WatchSettings) -> Plan {
+    static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
         plan.autonomy == .observe || watch.askFrom.isEmpty
             ? plan : plan.asking(watch.askFrom, for: watch.askFor, telling: watch.channels, because: "May it start?")
     }
@@ -72,14 +72,14 @@ extension ServiceFiles {
         guard let written = file.plan else {
             return self.firstError(of: file.diagnostics, in: path)
         }
-        let settled = SettledPlan(written, by: configuration)
+        let settled = ResolvedPlan(written, by: configuration)
         guard !settled.diagnostics.hasErrors else {
             return settled.diagnostics
         }
         if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
-        let misfits = FittingPlan.misfits(
+        let misfits = PreparedRun.misfits(
             of: self.asked(settled.plan, configuration.watch),
             in: file,
             requestedBy: Engine.watchName,

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
-import ClusterWatch
 import Glibc
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -75,7 +75,7 @@ final class ServiceFiles: Sendable {
     }
 
     /// Everything anew, or what is wrong with it on standard error.
-    func load() throws -> (SelfhealConfiguration, [WatchDaemon.Runbook]) {
+    func load() throws -> (SelfhealConfiguration, [Daemon.Runbook]) {
         let configuration = try self.loadConfiguration()
         return (configuration, try self.runbooks(of: configuration))
     }
@@ -90,8 +90,8 @@ final class ServiceFiles: Sendable {
     // MARK: Runbooks
 
     /// The runbooks of the configuration, or everything that keeps one of them from being started by itself, and exit status 2.
-    func runbooks(of configuration: SelfhealConfiguration) throws -> [WatchDaemon.Runbook] {
-        var loaded: [WatchDaemon.Runbook] = []
+    func runbooks(of configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
+        var loaded: [Daemon.Runbook] = []
         var isWrong = false
         for path in configuration.watchedRunbooks.map(\.value) + self.runbooks {
             do {
@@ -160,24 +160,24 @@ final class ServiceFiles: Sendable {
         let text: String
     }
 
-    private func runbook(_ path: String, _ configuration: SelfhealConfiguration) throws -> WatchDaemon.Runbook {
+    private func runbook(_ path: String, _ configuration: SelfhealConfiguration) throws -> Daemon.Runbook {
         let file = RunbookFile.load(path)
         guard let written = file.plan else {
             Terminal.say(DiagnosticRenderer(files: file.files).render(file.diagnostics))
             throw file.failure
         }
-        let plan = try FittingPlan.settle(written, by: configuration)
+        let plan = try PreparedRun.settle(written, by: configuration)
         if let obstacle = Self.obstacle(toWatching: plan, configuration) {
             throw Refusal(text: obstacle)
         }
-        try FittingPlan.expectFit(
+        try PreparedRun.expectFit(
             of: Self.asked(plan, configuration.watch),
             in: file,
             requestedBy: Engine.watchName,
             configuration
         )
         let values = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
-        return WatchDaemon.Runbook(
+        return Daemon.Runbook(
             plan: plan,
             parameters: Dictionary(uniqueKeysWithValues: values),
             source: file.file.text,

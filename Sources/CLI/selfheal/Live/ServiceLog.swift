@@ -32,10 +32,10 @@ struct LogText: Sendable {
 /// Puts what happens in a run into the daemon's log; the words for it are found while the run goes on.
 final class ServiceObserver: RunObserver {
     private let run: RunID
-    private let log: LogBook
+    private let log: LogBuffer
     private let timeline: Mutex<Timeline>
 
-    init(run: RunID, log: LogBook) {
+    init(run: RunID, log: LogBuffer) {
         self.run = run
         self.log = log
         self.timeline = Mutex(Timeline(of: run))

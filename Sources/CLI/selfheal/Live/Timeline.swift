@@ -43,7 +43,7 @@ struct Timeline {
 
     private var entered: [StepKey: Instant] = [:]
     private var verbs: [StepKey: String] = [:]
-    private var acts: [EffectID: Act] = [:]
+    private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
     /// What the probe saw that the step came to its end by, if it did.
     private var seen: [ProbeReport] = []
@@ -218,7 +218,7 @@ extension Timeline.Line {
     }
 }
 
-extension Act {
+extension Action {
     /// How it ended: a request ends with a status of its own kind.
     fileprivate func text(of report: CommandReport) -> String {
         guard case .request = self.command, case .exited(let status) = report.ending else {

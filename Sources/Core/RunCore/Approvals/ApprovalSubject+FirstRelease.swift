@@ -49,17 +49,17 @@ extension ApprovalSubject {
         return text + (self.canUndo ? "\nIf it fails, what was done is undone." : "")
     }
 
-    private static func name(_ touch: GateReach.Touch) -> String {
+    private static func name(_ touch: ApprovalScope.Touch) -> String {
         touch.step.text + (touch.ending.map { " (\($0.rawValue))" } ?? "")
     }
 
-    private static func line(_ touch: GateReach.Touch) -> String {
+    private static func line(_ touch: ApprovalScope.Touch) -> String {
         let verb = touch.effect.map { $0.rawValue.split(separator: "_").joined(separator: " ") + " " } ?? ""
         let condition = touch.condition.map { ", if '\($0)'" } ?? ""
         return "\n  \(self.name(touch)): \(verb)\(self.text(touch.place))\(condition)"
     }
 
-    private static func text(_ place: GateReach.Touch.Place) -> String {
+    private static func text(_ place: ApprovalScope.Touch.Place) -> String {
         switch place {
         case .nodes(let nodes):
             let more = nodes.count > 12 ? " and \(nodes.count - 12) more" : ""

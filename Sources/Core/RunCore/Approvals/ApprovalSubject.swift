@@ -18,7 +18,7 @@ struct ApprovalSubject {
     let messageValues: [CELValue]
     /// The values of `set` steps and of enclosing loops, sorted by name.
     let variables: [(name: String, value: CELValue)]
-    let touches: [GateReach.Touch]
+    let touches: [ApprovalScope.Touch]
     let isInMainRegion: Bool
     let canUndo: Bool
 
@@ -45,7 +45,7 @@ struct ApprovalSubject {
     }
 
     /// The step's effect and condition are in the plan, which the binding covers.
-    private static func json(_ touch: GateReach.Touch) -> JSON {
+    private static func json(_ touch: ApprovalScope.Touch) -> JSON {
         .object([
             JSONMember("region", .int(Int64(touch.state.region.index))),
             JSONMember("state", .int(Int64(touch.state.index))),

@@ -4,7 +4,7 @@
 package import RunPlan
 import RunVocabulary
 
-extension Act {
+extension Action {
     /// Around a command: who runs it, where, and with what.
     package struct Setting: Hashable, Sendable {
         /// The login's user without it.
@@ -38,23 +38,23 @@ extension Act {
     }
 }
 
-extension ActRendering {
+extension ActionRendering {
     /// What cannot be told, or the setting.
     enum SettingResult {
-        case setting(Act.Setting)
+        case setting(Action.Setting)
         case refused(String)
     }
 
     static func setting(of action: PlanAction, on target: NodeName?, _ context: RunContext) -> SettingResult {
         guard case .run(let action) = action else {
-            return .setting(Act.Setting())
+            return .setting(Action.Setting())
         }
         return self.setting(of: action, on: target, context)
     }
 
     private static func setting(of action: RunAction, on target: NodeName?, _ context: RunContext) -> SettingResult {
         let extra: NamedValues = target.map { ["target": NodeValue.value(of: $0, in: context)] } ?? [:]
-        var setting = Act.Setting(become: self.become(action, on: target, context))
+        var setting = Action.Setting(become: self.become(action, on: target, context))
         for template in action.environment ?? [] {
             guard let variable = context.variable(template.name, template.value, with: extra) else {
                 return .refused("the value of '\(template.name)' cannot be told")

@@ -16,7 +16,7 @@ import RunVocabulary
 /// Failures are counted over the whole step. Once halted, no further target is touched, nor one of the batch that still waits for its turn;
 /// the lanes under way are carried to their end.
 struct CommandMachine: Hashable, Sendable {
-    private var lanes: [CommandLane]
+    private var lanes: [TargetCommandMachine]
     /// The lanes of the batch under way.
     private var active: Range<Int> = 0..<0
     private var batchesBegun = 0
@@ -26,7 +26,7 @@ struct CommandMachine: Hashable, Sendable {
     private var isStopping = false
 
     init(targets: [NodeName?], outputLimit: Int) {
-        self.lanes = targets.map { CommandLane(target: $0, outputLimit: outputLimit) }
+        self.lanes = targets.map { TargetCommandMachine(target: $0, outputLimit: outputLimit) }
     }
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
@@ -108,7 +108,7 @@ struct CommandMachine: Hashable, Sendable {
     }
 
     /// The commands that began and have not ended.
-    var inFlight: [Act] {
+    var inFlight: [Action] {
         self.lanes.compactMap(\.inFlight)
     }
 

@@ -48,7 +48,7 @@ extension ClosedRange<Int> {
     }
 }
 
-extension ProbeOrder {
+extension ProbeRequest {
     /// Nothing when a value in it cannot be told: a probe of the wrong thing is worse than none.
     init?(
         _ specification: ProbeSpecification,

@@ -11,7 +11,7 @@ extension NodeMonitor {
     private static let costLimit = 100_000
 
     /// What is asked about this node; nothing when a text of it cannot be told from what the inventory has.
-    package func question(about node: Node) -> ProbeOrder.Question? {
+    package func question(about node: Node) -> ProbeRequest.Question? {
         let text = { (template: Template) in Self.text(of: template, about: node) }
         let address = { (template: Template) in Self.text(of: template, about: node, isAddress: true) }
         switch self.probe {
@@ -72,7 +72,7 @@ extension NodeMonitor {
     package func judged(
         _ facts: [String: Fact],
         about node: Node,
-        asking question: ProbeOrder.Question
+        asking question: ProbeRequest.Question
     ) -> [String: Fact] {
         var facts = facts
         let own = facts["serving"]
@@ -233,7 +233,7 @@ extension NodeMonitor {
     }
 }
 
-extension ProbeOrder.Question {
+extension ProbeRequest.Question {
     /// Whether whoever is asked is the node, and not somebody who knows about it.
     package func asks(_ node: Node) -> Bool {
         switch self {

@@ -118,7 +118,7 @@ struct TriggerView: Hashable, Sendable {
         self.sights[place].value = NodeValue.value(
             of: sight.node,
             self.fields,
-            seen: sight.at.map { NodeSight(facts: facts, at: $0) }
+            seen: sight.at.map { NodeSnapshot(facts: facts, at: $0) }
         )
         self.verdict = nil
     }

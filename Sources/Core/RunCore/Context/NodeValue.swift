@@ -16,13 +16,13 @@ enum NodeValue {
         return context.value(ofNodeAt: place)
     }
 
-    static func value(ofNodeAt place: Int, in nodes: [Node], seen: NodeSight?) -> CELValue {
+    static func value(ofNodeAt place: Int, in nodes: [Node], seen: NodeSnapshot?) -> CELValue {
         let fields = NodeFields(nodes, place, seen)
         return .record(CELRecord(self.typeName, identity: nodes[place].name.text, source: fields))
     }
 
     /// With some of its fields alone, worked out at once, for whoever reads them often.
-    static func value(of node: Node, _ fields: [String], seen: NodeSight?) -> CELValue {
+    static func value(of node: Node, _ fields: [String], seen: NodeSnapshot?) -> CELValue {
         let source = NodeFields([node], 0, seen)
         let fields = fields.map { CELRecord.Field($0, source.value(of: $0) ?? .null) }
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
@@ -121,7 +121,7 @@ enum NodeValue {
 }
 
 /// What was seen of a node in one look.
-final class NodeSight: Sendable {
+final class NodeSnapshot: Sendable {
     let facts: [String: Fact]
     let at: Instant
     /// The facts that expressions see, in the order of their names in `ResultTypes`.
@@ -156,9 +156,9 @@ final class NodeSight: Sendable {
 private final class NodeFields: CELFieldSource {
     private let nodes: [Node]
     let place: Int
-    private let seen: NodeSight?
+    private let seen: NodeSnapshot?
 
-    init(_ nodes: [Node], _ place: Int, _ seen: NodeSight?) {
+    init(_ nodes: [Node], _ place: Int, _ seen: NodeSnapshot?) {
         self.nodes = nodes
         self.place = place
         self.seen = seen
@@ -169,7 +169,7 @@ private final class NodeFields: CELFieldSource {
     }
 
     func value(of field: String) -> CELValue? {
-        if let seen = self.seen, let index = NodeSight.names.firstIndex(where: { $0.isSame(as: field) }),
+        if let seen = self.seen, let index = NodeSnapshot.names.firstIndex(where: { $0.isSame(as: field) }),
             let fact = seen.observed[index]
         {
             return fact.value
@@ -276,7 +276,7 @@ struct CommandResult {
     }
 
     let outcome: Outcome?
-    let report: Held<CommandReport>?
+    let report: CopyOnWriteBox<CommandReport>?
     let attempts: Int
     let problem: String?
 

@@ -14,7 +14,7 @@ final class PlannedStep: Hashable, Sendable {
     /// What its first visit is called, where nothing is around it.
     let key: StepKey
     /// How its act is carried out; nothing for a step that does not act.
-    let acting: ActingSpecification?
+    let acting: ActionSpecification?
     let changesTheWorld: Bool
     /// What decides when the step begins, as far as it reads facts of nodes.
     let readsAtEntry: [Expression]
@@ -25,9 +25,9 @@ final class PlannedStep: Hashable, Sendable {
     private let lazyReach = AtomicLazyReference<Reach>()
 
     private final class Reach: Sendable {
-        let reach: GateReach
+        let reach: ApprovalScope
 
-        init(_ reach: GateReach) {
+        init(_ reach: ApprovalScope) {
             self.reach = reach
         }
     }
@@ -51,8 +51,8 @@ final class PlannedStep: Hashable, Sendable {
     /// Of a gate: what is behind it.
     ///
     /// It is worked out when somebody first comes to the gate, since that takes a walk through the plan.
-    func reach(in plan: Plan) -> GateReach {
-        (self.lazyReach.load() ?? self.lazyReach.storeIfNil(Reach(GateReach(of: self.id, in: plan)))).reach
+    func reach(in plan: Plan) -> ApprovalScope {
+        (self.lazyReach.load() ?? self.lazyReach.storeIfNil(Reach(ApprovalScope(of: self.id, in: plan)))).reach
     }
 
     /// Whether an act that was done, and whose effect did not show, may be sent once more: a service can be told twice to start.
@@ -75,7 +75,7 @@ final class PlannedStep: Hashable, Sendable {
 }
 
 /// What a run is bound to, behind one reference.
-final class Pinned: Hashable, Sendable {
+final class SharedBinding: Hashable, Sendable {
     let binding: RunBinding
     /// By region and place in it.
     private let steps: [[PlannedStep]]
@@ -113,7 +113,7 @@ final class Pinned: Hashable, Sendable {
         self.steps[region.index].isEmpty
     }
 
-    static func == (left: Pinned, right: Pinned) -> Bool {
+    static func == (left: SharedBinding, right: SharedBinding) -> Bool {
         left === right || left.binding == right.binding
     }
 

@@ -9,7 +9,7 @@ import RunVocabulary
 ///
 /// A step machine reads and asks through the context and never reaches into another machine.
 struct RunContext: Hashable, Sendable {
-    let pinned: Pinned
+    let pinned: SharedBinding
     /// The moment of the event being handled.
     var now = Instant(milliseconds: 0)
     var startedAt = Instant(milliseconds: 0)
@@ -25,7 +25,7 @@ struct RunContext: Hashable, Sendable {
     /// Acts that ended in doubt and were not settled since; what of them is left when the run is over, people must settle.
     private(set) var leftInDoubt: [RunMachine.Doubt] = []
     /// What we asked of the world, what it said, and which of our own commands may change it.
-    private var touched = TouchedWorld()
+    private var touched = FactFreshness()
     /// By the place of each node in the inventory; empty as long as none was seen.
     private var observations: [Observation?] = []
     private var selections: [ResolvedSelection] = []
@@ -36,7 +36,7 @@ struct RunContext: Hashable, Sendable {
     private var bindingDigest: String?
 
     init(binding: RunBinding, digest: String? = nil) {
-        self.pinned = Pinned(binding)
+        self.pinned = SharedBinding(binding)
         self.bindingDigest = digest
     }
 
@@ -128,8 +128,8 @@ struct RunContext: Hashable, Sendable {
     mutating func approvalDigest(
         of step: StepKey,
         message: Template,
-        _ touches: [GateReach.Touch],
-        of reach: GateReach,
+        _ touches: [ApprovalScope.Touch],
+        of reach: ApprovalScope,
         isInMainRegion: Bool
     ) -> String {
         let binding = self.bindingDigest ?? self.binding.digest
@@ -157,9 +157,9 @@ struct RunContext: Hashable, Sendable {
     // MARK: Facts
 
     struct Observation: Hashable, Sendable {
-        let seen: NodeSight
+        let seen: NodeSnapshot
         /// When it was asked for: an answer may take long, and tells nothing of what was done while it was under way.
-        let asked: TouchedWorld.Question
+        let asked: FactFreshness.Question
         /// The node as expressions see it since.
         let value: CELValue
 
@@ -188,7 +188,7 @@ struct RunContext: Hashable, Sendable {
         return !self.touched.hasChanged(since: asked)
     }
 
-    private mutating func observe(_ reports: [ProbeReport], asked: TouchedWorld.Question) {
+    private mutating func observe(_ reports: [ProbeReport], asked: FactFreshness.Question) {
         if self.observations.isEmpty {
             self.observations = Array(repeating: nil, count: self.pinned.nodeNames.count)
         }
@@ -196,7 +196,7 @@ struct RunContext: Hashable, Sendable {
             guard let place = report.target.flatMap({ self.pinned.place(of: $0) }) else {
                 continue
             }
-            let seen = NodeSight(facts: report.facts, at: asked.at)
+            let seen = NodeSnapshot(facts: report.facts, at: asked.at)
             let value = NodeValue.value(ofNodeAt: place, in: self.pinned.binding.inventory.nodes, seen: seen)
             self.observations[place] = Observation(seen: seen, asked: asked, value: value)
         }
@@ -210,16 +210,16 @@ struct RunContext: Hashable, Sendable {
     // MARK: Acts under way
 
     /// Whether no command of another lane is under way: no look can be sure to show what that one does.
-    func isAlone(_ lane: TouchedWorld.Lane) -> Bool {
+    func isAlone(_ lane: FactFreshness.Lane) -> Bool {
         self.touched.isAlone(lane)
     }
 
     /// One of those that are waited for.
-    var actUnderWay: TouchedWorld.Lane? {
+    var actUnderWay: FactFreshness.Lane? {
         self.touched.actUnderWay
     }
 
-    mutating func place(_ lane: TouchedWorld.Lane, _ standing: TouchedWorld.Standing?) {
+    mutating func place(_ lane: FactFreshness.Lane, _ standing: FactFreshness.Standing?) {
         self.touched.place(lane, standing)
     }
 

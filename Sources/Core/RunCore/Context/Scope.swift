@@ -15,12 +15,12 @@ struct Scope: Hashable, Sendable {
     /// How many iterations share what may be kept of their output.
     var width = 1
     /// Set where a called runbook begins: names are not looked for any further out.
-    var frame: Held<Frame>?
+    var frame: CopyOnWriteBox<Frame>?
 
     init(variables: NamedValues = [:], width: Int = 1, frame: Frame? = nil) {
         self.variables = variables
         self.width = width
-        self.frame = frame.map { Held($0) }
+        self.frame = frame.map { CopyOnWriteBox($0) }
     }
 
     func record(of step: StepName) -> StepRecord? {
@@ -59,7 +59,7 @@ struct Frame: Hashable, Sendable {
 
 extension RunContext {
     /// The frame of the runbook that is being walked; nothing for the run's own.
-    var frame: Held<Frame>? {
+    var frame: CopyOnWriteBox<Frame>? {
         for index in self.scopes.indices.reversed() {
             if let frame = self.scopes[index].frame {
                 return frame
@@ -136,9 +136,9 @@ extension RunContext {
 /// What expressions see as `steps`: the records of the lists around them, as they are at that moment.
 final class StepFields: CELFieldSource {
     private let scopes: [Scope]
-    private let pinned: Pinned
+    private let pinned: SharedBinding
 
-    init(_ scopes: [Scope], _ pinned: Pinned) {
+    init(_ scopes: [Scope], _ pinned: SharedBinding) {
         self.scopes = scopes
         self.pinned = pinned
     }

@@ -60,7 +60,7 @@ package struct PlanRelevance: Sendable {
                 CommandResult.Field(rawValue: name).map { (place, $0) }
             }
             self.observedFields = self.seenFieldList.names.enumerated().compactMap { place, name in
-                NodeSight.names.firstIndex(of: name).map { (place, $0) }
+                NodeSnapshot.names.firstIndex(of: name).map { (place, $0) }
             }
             self.readsTargetFacts = reads.readsTargetFacts
             self.readsNodes = reads.readsTargetFacts || !reads.roots.isSubset(of: NodeSources.withoutNodes)
@@ -136,7 +136,7 @@ package struct PlanRelevance: Sendable {
         self.readsElapsed = everything.readsElapsed
         self.undoes = plan.undoesSomewhere
         let sources = NodeSources(plan)
-        let walk = LiveWalk(plan: plan, entries: entries, works: works)
+        let walk = LivenessAnalysis(plan: plan, entries: entries, works: works)
         var end = StateReads()
         for region in [plan.onFailure, plan.finally].compactMap({ $0 }) {
             end.join(walk.all(in: region))
@@ -220,7 +220,7 @@ struct FieldList: Sendable {
 }
 
 /// Goes through the lists of steps from their ends, and gathers what comes later.
-private struct LiveWalk {
+private struct LivenessAnalysis {
     let plan: Plan
     let entries: [StateID: StateReads]
     let works: [StateID: StateReads]

@@ -107,7 +107,7 @@ package struct StateFingerprint: Hashable, Sendable {
     }
 
     /// The same as of its facts.
-    mutating func mix(_ sight: NodeSight, _ live: PlanRelevance.Live) {
+    mutating func mix(_ sight: NodeSnapshot, _ live: PlanRelevance.Live) {
         guard sight.isAllObserved else {
             self.mix(sight.facts, live.seenFieldList)
             return
@@ -146,7 +146,7 @@ package struct StateFingerprint: Hashable, Sendable {
         self.mix(report.standardError)
     }
 
-    mutating func mix(_ order: ProbeOrder) {
+    mutating func mix(_ order: ProbeRequest) {
         for target in order.targets {
             self.mix(target.text)
         }

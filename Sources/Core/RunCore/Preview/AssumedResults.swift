@@ -17,7 +17,7 @@ package struct AssumedResults: Sendable {
     }
 
     /// Returns a successful report whose output and status are unknown to expressions.
-    package mutating func assumeSuccess(of act: Act) -> CommandReport {
+    package mutating func assumeSuccess(of act: Action) -> CommandReport {
         if !self.steps.contains(act.step.stepName) {
             self.steps.append(act.step.stepName)
         }
@@ -38,7 +38,7 @@ package struct AssumedResults: Sendable {
     }
 
     /// Whether the action is a check: it only reads, and the run continues elsewhere if it fails.
-    package func isBranching(on act: Act) -> Bool {
+    package func isBranching(on act: Action) -> Bool {
         !act.effectClass.changesTheWorld
             && self.plan.states.contains { _, state in
                 act.step.names.contains(state.step) && ![.fail, state.routes.succeeded].contains(state.routes.failed)

@@ -59,13 +59,13 @@ extension PlanPreview {
     /// One command for several targets, of which a probe will tell which are among them.
     package struct PossibleCommand: Hashable, Sendable {
         package var targets: [NodeName]
-        package var command: Act.Command
-        package var setting: Act.Setting
+        package var command: Action.Command
+        package var setting: Action.Setting
     }
 
     package struct CommandPreview: Hashable, Sendable {
         package var target: NodeName?
-        package var command: Act.Command
-        package var setting: Act.Setting
+        package var command: Action.Command
+        package var setting: Action.Setting
     }
 }

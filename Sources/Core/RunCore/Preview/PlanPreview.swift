@@ -182,12 +182,12 @@ package struct PlanPreview: Sendable {
             self.steps[index].worst = worst
             times.append((best, worst))
         }
-        let (worst, dominating) = RegionWays.longest(states, times.map(\.worst))
+        let (worst, dominating) = DurationBounds.longest(states, times.map(\.worst))
         let exits = states.map { state -> Milliseconds in
             if case .finish = state.action { .zero } else { self.finishing(inside: state) }
         }
-        self.finishings[region] = RegionWays.shortest(states, times.map(\.best), exits: exits, end: Self.endless)
-        let best = RegionWays.shortest(states, times.map(\.best), exits: exits, end: .zero)
+        self.finishings[region] = DurationBounds.shortest(states, times.map(\.best), exits: exits, end: Self.endless)
+        let best = DurationBounds.shortest(states, times.map(\.best), exits: exits, end: .zero)
         return (best == Self.endless ? .zero : best, worst, dominating)
     }
 
@@ -406,7 +406,7 @@ package struct PlanPreview: Sendable {
 
     /// The longest that one target can take, with all attempts.
     private func longest(
-        _ action: ActingSpecification,
+        _ action: ActionSpecification,
         _ retry: Retry?,
         _ computed: Milliseconds?
     ) -> Milliseconds {

@@ -50,34 +50,34 @@ struct PreviewRendering {
     }
 
     private func command(of action: PlanAction, on target: NodeName?) -> PlanPreview.CommandPreview? {
-        func variable(_ named: NamedTemplate) -> Act.Variable {
-            Act.Variable(name: named.name, value: self.text(of: named.value, on: target))
+        func variable(_ named: NamedTemplate) -> Action.Variable {
+            Action.Variable(name: named.name, value: self.text(of: named.value, on: target))
         }
         if case .request(let request) = action {
-            let shown = Act.Request(
+            let shown = Action.Request(
                 method: request.method,
                 url: self.text(of: request.url, on: nil),
                 headers: request.headers.map(variable),
                 body: request.body.map { variable(NamedTemplate(name: "body", value: $0)) },
                 expected: request.expected
             )
-            return PlanPreview.CommandPreview(target: nil, command: .request(shown), setting: Act.Setting())
+            return PlanPreview.CommandPreview(target: nil, command: .request(shown), setting: Action.Setting())
         }
         guard case .run(let run) = action else {
             return nil
         }
-        let command: Act.Command
+        let command: Action.Command
         switch run.command {
         case .service:
-            guard case .command(let rendered, _) = ActRendering.render(run, on: target, self.context) else {
+            guard case .command(let rendered, _) = ActionRendering.render(run, on: target, self.context) else {
                 return nil
             }
             command = rendered
         case .command(let words): command = .arguments(words.map { self.text(of: $0, on: target) })
         case .script(let text, let environment): command = .script(text: text, environment: environment.map(variable))
         }
-        let setting = Act.Setting(
-            become: ActRendering.become(run, on: target, self.context),
+        let setting = Action.Setting(
+            become: ActionRendering.become(run, on: target, self.context),
             environment: (run.environment ?? []).map(variable),
             directory: run.directory.map { self.text(of: $0, on: target) },
             input: run.input.map { variable(NamedTemplate(name: "stdin", value: $0)) }

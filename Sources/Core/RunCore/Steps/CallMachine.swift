@@ -13,7 +13,7 @@ struct CallMachine: Hashable, Sendable {
     /// A machine that holds steps, which may hold machines like this one.
     private enum Inside: Hashable, Sendable {
         case nothing
-        case runbook(Held<RunbookMachine>)
+        case runbook(CopyOnWriteBox<RunbookMachine>)
     }
 
     private var inside = Inside.nothing
@@ -31,7 +31,7 @@ struct CallMachine: Hashable, Sendable {
             return StepCompletion(.refused, reason: reason)
         }
         let runbook = RunbookMachine(action.regions, prefix: "\(step.key)/", frame: frame, startedAt: context.now)
-        self.inside = .runbook(Held(runbook))
+        self.inside = .runbook(CopyOnWriteBox(runbook))
         return self.move(&context) { $0.begin(&$1) }
     }
 

@@ -31,10 +31,10 @@ struct RunbookMachine: Hashable, Sendable {
 
     private enum Stage: Hashable, Sendable {
         case ready
-        case main(Held<SequenceMachine>)
-        case undoing(Held<UndoMachine>)
-        case onFailure(Held<SequenceMachine>)
-        case finally(Held<SequenceMachine>)
+        case main(CopyOnWriteBox<SequenceMachine>)
+        case undoing(CopyOnWriteBox<UndoMachine>)
+        case onFailure(CopyOnWriteBox<SequenceMachine>)
+        case finally(CopyOnWriteBox<SequenceMachine>)
         case over
     }
 
@@ -63,7 +63,7 @@ struct RunbookMachine: Hashable, Sendable {
     // MARK: Input
 
     mutating func begin(_ context: inout RunContext) -> Ending? {
-        self.stage = .main(Held(SequenceMachine(region: self.regions.main, prefix: self.prefix)))
+        self.stage = .main(CopyOnWriteBox(SequenceMachine(region: self.regions.main, prefix: self.prefix)))
         return self.make(.enter, &context)
     }
 
@@ -235,7 +235,7 @@ struct RunbookMachine: Hashable, Sendable {
         let mine = context.undoable.filter { $0.key.text.hasPrefix(self.prefix) }
         context.forgetUndoable(under: self.prefix)
         self.keepReason(context)
-        self.stage = .undoing(Held(UndoMachine(mine)))
+        self.stage = .undoing(CopyOnWriteBox(UndoMachine(mine)))
         return self.make(.enter, &context)
     }
 
@@ -267,7 +267,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.enterFinally(&context)
         }
         self.keepReason(context)
-        self.stage = .onFailure(Held(SequenceMachine(region: region, prefix: "\(self.prefix)on_failure/")))
+        self.stage = .onFailure(CopyOnWriteBox(SequenceMachine(region: region, prefix: "\(self.prefix)on_failure/")))
         return self.make(.enter, &context)
     }
 
@@ -297,7 +297,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.end()
         }
         self.keepReason(context)
-        self.stage = .finally(Held(SequenceMachine(region: region, prefix: "\(self.prefix)finally/")))
+        self.stage = .finally(CopyOnWriteBox(SequenceMachine(region: region, prefix: "\(self.prefix)finally/")))
         return self.make(.enter, &context)
     }
 

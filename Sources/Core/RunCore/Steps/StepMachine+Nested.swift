@@ -48,7 +48,7 @@ extension StepMachine {
     }
 
     private func move(
-        _ watch: inout WatchMachine,
+        _ watch: inout WaitMachine,
         _ move: NestedMove,
         _ context: inout RunContext
     ) -> StepCompletion? {
@@ -139,21 +139,21 @@ extension StepMachine {
         }
         var loop = LoopMachine(elements: elements)
         let completion = loop.begin(self, &context)
-        self.phase = .looping(Held(loop))
+        self.phase = .looping(CopyOnWriteBox(loop))
         return completion
     }
 
     mutating func begin(_ action: ParallelAction, _ context: inout RunContext) -> StepCompletion? {
         var parallel = ParallelMachine()
         let completion = parallel.begin(self, &context)
-        self.phase = .branching(Held(parallel))
+        self.phase = .branching(CopyOnWriteBox(parallel))
         return completion
     }
 
     mutating func begin(_ action: CallAction, _ context: inout RunContext) -> StepCompletion? {
         var call = CallMachine()
         let completion = call.begin(self, &context)
-        self.phase = .calling(Held(call))
+        self.phase = .calling(CopyOnWriteBox(call))
         return completion
     }
 }

@@ -15,7 +15,7 @@ extension StepMachine {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let nodes):
             guard
-                let order = ProbeOrder(
+                let order = ProbeRequest(
                     action.probe,
                     targets: nodes,
                     timeout: self.timeout ?? action.timeout,
@@ -33,7 +33,7 @@ extension StepMachine {
 
     /// A probe has succeeded when every target gave an answer, whatever the answer is; an unanswered one is still a result.
     func finishProbe(
-        _ order: ProbeOrder,
+        _ order: ProbeRequest,
         _ reports: [ProbeReport],
         _ context: RunContext
     ) -> StepCompletion? {
@@ -52,12 +52,12 @@ extension StepMachine {
         switch Targeting.resolve(action.targets, context) {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let nodes):
-            guard let order = ProbeOrder(action.probe, targets: nodes, timeout: action.probeTimeout, context) else {
+            guard let order = ProbeRequest(action.probe, targets: nodes, timeout: action.probeTimeout, context) else {
                 return StepCompletion(.refused, reason: "a value in the probe cannot be told")
             }
-            var watch = WatchMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
+            var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
             watch.look(&context)
-            self.phase = .watching(Held(watch))
+            self.phase = .watching(CopyOnWriteBox(watch))
             return nil
         }
     }

@@ -22,15 +22,15 @@ struct StepMachine: Hashable, Sendable {
         case guarding(RequestID)
         /// Waits for the facts that the verb's own expressions read.
         case preparing(RequestID)
-        indirect case probing(RequestID, ProbeOrder)
-        case watching(Held<WatchMachine>)
+        indirect case probing(RequestID, ProbeRequest)
+        case watching(CopyOnWriteBox<WaitMachine>)
         case commanding(CommandMachine)
         indirect case asking(ApprovalGate)
         indirect case telling(Notice)
         case pausing(until: Instant)
-        case looping(Held<LoopMachine>)
-        case branching(Held<ParallelMachine>)
-        case calling(Held<CallMachine>)
+        case looping(CopyOnWriteBox<LoopMachine>)
+        case branching(CopyOnWriteBox<ParallelMachine>)
+        case calling(CopyOnWriteBox<CallMachine>)
         case over
     }
 

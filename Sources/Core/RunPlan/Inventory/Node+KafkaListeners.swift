@@ -17,13 +17,13 @@ extension Node {
     /// Whether a `kafka` probe with these questions is about the node's controller.
     ///
     /// A combined node is also a broker.
-    package func isProbedAsController(asking questions: [KafkaQuestion]) -> Bool {
+    package func isProbedAsController(asking questions: [KafkaProbeSpec]) -> Bool {
         self.roles.contains("kraft_controller")
             && (!self.roles.contains("kafka_broker") || questions.allSatisfy { $0 == .quorum })
     }
 
     /// The name of the port that a `kafka` probe with these questions connects to.
-    package func kafkaPortName(asking questions: [KafkaQuestion]) -> String {
+    package func kafkaPortName(asking questions: [KafkaProbeSpec]) -> String {
         (self.isProbedAsController(asking: questions) ? self.controllerPortName : nil) ?? "broker"
     }
 }

@@ -468,7 +468,7 @@ package struct PlanTimes: Hashable, Sendable, Codable {
 }
 
 /// What calls a trigger off that has come, if it comes soon enough.
-package struct PlanCallOff: Hashable, Sendable, Codable {
+package struct PlanInhibitor: Hashable, Sendable, Codable {
     package enum Sign: Hashable, Sendable, Codable {
         case condition(Expression)
         /// With the same value of the named labels as the alert that it calls off.
@@ -555,7 +555,7 @@ package struct PlanAlert: Hashable, Sendable, Codable {
     package var catchUp: CatchUp?
     /// How often one that fits must have come, whatever else its labels say.
     package var times: PlanTimes?
-    package var unless: PlanCallOff?
+    package var unless: PlanInhibitor?
     package var cooldown: Milliseconds?
     package var limit: Int?
     package var limitWindow: Milliseconds?

@@ -169,14 +169,14 @@ package struct WaitAction: Hashable, Sendable, Codable {
 /// Ports are names of the node's ports (`client`, `broker`, `admin`) or numbers as text.
 package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     case tcp(port: String)
-    case http(HTTPQuestion)
-    case zookeeper(ask: [ZooKeeperQuestion])
-    case kafka(ask: [KafkaQuestion])
-    case tls(TLSQuestion<Template>)
-    case prometheus(PrometheusQuestion<Template>)
-    case dns(DNSQuestion<Template>)
-    case jmx(JMXQuestion<Template>)
-    case kubernetes(KubernetesQuestion<Template>)
+    case http(HTTPProbeSpec)
+    case zookeeper(ask: [ZooKeeperProbeSpec])
+    case kafka(ask: [KafkaProbeSpec])
+    case tls(TLSProbeSpec<Template>)
+    case prometheus(PrometheusProbeSpec<Template>)
+    case dns(DNSProbeSpec<Template>)
+    case jmx(JMXProbeSpec<Template>)
+    case kubernetes(KubernetesProbeSpec<Template>)
     /// A command that only reads, run over SSH; without `become`, the node's default applies.
     case ssh(command: [Template], become: BecomeChoice? = nil)
 
@@ -231,7 +231,7 @@ package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     }
 }
 
-package struct HTTPQuestion: Hashable, Sendable, Codable {
+package struct HTTPProbeSpec: Hashable, Sendable, Codable {
     /// A whole address, or nothing when `port` and `path` say it for each target.
     package var url: Template?
     package var port: String?
@@ -250,7 +250,7 @@ package struct HTTPQuestion: Hashable, Sendable, Codable {
     }
 }
 
-package enum ZooKeeperQuestion: String, Hashable, Sendable, Codable, CaseIterable {
+package enum ZooKeeperProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case srvr = "srvr"
     case mntr = "mntr"
     case zabstate = "zabstate"
@@ -258,7 +258,7 @@ package enum ZooKeeperQuestion: String, Hashable, Sendable, Codable, CaseIterabl
     case clusterID = "cluster_id"
 }
 
-package enum KafkaQuestion: String, Hashable, Sendable, Codable, CaseIterable {
+package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case metadata = "metadata"
     case replication = "replication"
     case lag = "lag"

@@ -15,7 +15,7 @@ package struct PlanAssumptions: Hashable, Sendable, Codable {
     /// By selection: how many nodes it has.
     package var nodes: [String: Int]?
     /// By selection: how its nodes may be when the run begins.
-    package var begin: [String: [NodeBeginning]]?
+    package var begin: [String: [NodeInitialState]]?
     /// What programs may print and servers answer, besides nothing.
     package var prints: [String]?
 

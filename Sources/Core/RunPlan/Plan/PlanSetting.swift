@@ -27,7 +27,7 @@ package struct PlanSetting: Hashable, Sendable, Codable {
 
 extension Plan {
     /// A setting of the plan, and the text that is no value of it.
-    package struct SettingMisfit: Hashable, Sendable {
+    package struct InvalidSetting: Hashable, Sendable {
         package let runbook: String
         package let setting: PlanSetting
         package let text: String
@@ -49,7 +49,7 @@ extension Plan {
     /// What is not given keeps its value, and so does what is given a text that is no value of it.
     ///
     /// - Returns: each of those, once for each runbook.
-    package mutating func settle(_ given: [String: String]) -> [SettingMisfit] {
+    package mutating func settle(_ given: [String: String]) -> [InvalidSetting] {
         guard !given.isEmpty else {
             return []
         }
@@ -81,8 +81,8 @@ extension Plan {
         _ settings: inout [PlanSetting]?,
         _ given: [String: String],
         in runbook: String
-    ) -> [SettingMisfit] {
-        var misfits: [SettingMisfit] = []
+    ) -> [InvalidSetting] {
+        var misfits: [InvalidSetting] = []
         for index in (settings ?? []).indices {
             guard let setting = settings?[index], let text = given[setting.name] else {
                 continue
@@ -90,7 +90,7 @@ extension Plan {
             if let value = ParameterText.fact(text, of: setting.kind) {
                 settings?[index].value = value
             } else {
-                misfits.append(SettingMisfit(runbook: runbook, setting: setting, text: text))
+                misfits.append(InvalidSetting(runbook: runbook, setting: setting, text: text))
             }
         }
         return misfits

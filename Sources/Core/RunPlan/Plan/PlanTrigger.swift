@@ -10,7 +10,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
     package var parameters: [NamedExpression]?
     /// How often it must have come to hold before it starts anything; once, if nothing.
     package var times: PlanTimes?
-    package var unless: PlanCallOff?
+    package var unless: PlanInhibitor?
     package var cooldown: Milliseconds?
     package var limit: Int?
     package var limitWindow: Milliseconds?

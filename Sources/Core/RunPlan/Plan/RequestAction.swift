@@ -62,7 +62,7 @@ extension RequestAction {
 }
 
 /// What commands and requests have in common: how an act is carried to its end.
-package struct ActingSpecification: Hashable, Sendable {
+package struct ActionSpecification: Hashable, Sendable {
     package var effect: EffectClass
     package var repeating: RepeatPolicy
     package var timeout: Milliseconds
@@ -80,17 +80,17 @@ extension PlanAction {
     }
 
     /// How the act is carried out; nothing for a verb that does not act.
-    package var acting: ActingSpecification? {
+    package var acting: ActionSpecification? {
         switch self {
         case .run(let action):
-            ActingSpecification(
+            ActionSpecification(
                 effect: action.fullEffect,
                 repeating: action.repeating,
                 timeout: action.timeout,
                 verify: action.verify
             )
         case .request(let action):
-            ActingSpecification(
+            ActionSpecification(
                 effect: action.fullEffect,
                 repeating: action.repeating,
                 timeout: action.timeout,

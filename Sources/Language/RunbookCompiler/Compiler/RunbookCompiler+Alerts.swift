@@ -43,13 +43,13 @@ extension RunbookCompiler {
         }
     }
 
-    mutating func callOff(_ syntax: CallOffSyntax) -> PlanCallOff? {
+    mutating func callOff(_ syntax: InhibitorSyntax) -> PlanInhibitor? {
         switch syntax.sign {
         case .condition(let condition):
             self.expression(condition, expecting: .bool, in: self.environment.selectionsOnly)
-                .map { PlanCallOff(.condition($0), within: syntax.within.value) }
+                .map { PlanInhibitor(.condition($0), within: syntax.within.value) }
         case .alert(let kind, let name, let labels, let same):
-            PlanCallOff(
+            PlanInhibitor(
                 .alert(
                     PlanAlert(
                         kind: Self.kind(kind),

@@ -35,7 +35,7 @@ extension RunbookCompiler {
         return true
     }
 
-    private mutating func check(_ states: [Spanned<NodeBeginning>], of selection: String) {
+    private mutating func check(_ states: [Spanned<NodeInitialState>], of selection: String) {
         let role = self.syntax.selections.first { $0.name.value == selection }?.role?.value
         if let role, role != "zookeeper" {
             for state in states where [.behind, .lost].contains(state.value) {

@@ -163,7 +163,7 @@ extension Diagnostic {
         _ message: String,
         at span: SourceSpan,
         help: String?,
-        slip: Slip? = nil
+        slip: Typo? = nil
     ) -> Self {
         Self(code: Code(code), severity: .error, message: message, span: span, help: help, slip: slip)
     }

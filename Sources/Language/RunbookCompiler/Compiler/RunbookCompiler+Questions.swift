@@ -10,7 +10,7 @@ import RunbookSource
 /// What probes of TLS, Prometheus, JMX and Kubernetes ask, as far as their texts are known when the runbook is checked.
 extension RunbookCompiler {
     mutating func tls(
-        _ question: TLSQuestion<TemplateSyntax>,
+        _ question: TLSProbeSpec<TemplateSyntax>,
         at span: SourceSpan,
         _ scope: RegionScope
     ) -> ProbeSpecification? {
@@ -24,7 +24,7 @@ extension RunbookCompiler {
     }
 
     mutating func jmx(
-        _ question: JMXQuestion<TemplateSyntax>,
+        _ question: JMXProbeSpec<TemplateSyntax>,
         at span: SourceSpan,
         _ scope: RegionScope
     ) -> ProbeSpecification? {
@@ -39,7 +39,7 @@ extension RunbookCompiler {
     }
 
     mutating func kubernetes(
-        _ question: KubernetesQuestion<TemplateSyntax>,
+        _ question: KubernetesProbeSpec<TemplateSyntax>,
         at span: SourceSpan,
         _ scope: RegionScope
     ) -> ProbeSpecification? {
@@ -47,7 +47,7 @@ extension RunbookCompiler {
             self.report(.podsNotNamed(areTwice: question.pod != nil, at: span))
         }
         for name in [question.namespace, question.pod].compactMap({ $0 }) {
-            if let text = name.cel?.soleLiteral, !KubernetesQuestion<String>.isName(text) {
+            if let text = name.cel?.soleLiteral, !KubernetesProbeSpec<String>.isName(text) {
                 self.report(.noKubernetesName(text, at: name.span))
             }
         }

@@ -33,7 +33,7 @@ extension RunbookCompiler {
         self.parameterUse.note(expression)
         self.settingUse.note(expression)
         self.stepUse.note(expression)
-        self.readsAskedField = self.readsAskedField || QuestionRules.mayConcern(expression)
+        self.readsAskedField = self.readsAskedField || ProbeFieldRules.mayConcern(expression)
         for reference in expression.referencedPaths where reference.root == "clusters" && reference.path.count > 1 {
             self.note(cluster: reference.path[1], at: Place(span))
         }

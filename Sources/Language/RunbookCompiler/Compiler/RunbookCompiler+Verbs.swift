@@ -110,17 +110,17 @@ extension RunbookCompiler {
                 self.report(.probeWithoutAddress("http", key: "a 'url'", at: span))
             }
             return .http(
-                HTTPQuestion(
+                HTTPProbeSpec(
                     url: url.flatMap { self.template($0, in: scope.types) },
                     port: port?.value,
                     path: path.flatMap { self.template($0, in: scope.types) }
                 )
             )
         case .zookeeper(let ask):
-            let questions: [ZooKeeperQuestion] = self.words(ask)
+            let questions: [ZooKeeperProbeSpec] = self.words(ask)
             return .zookeeper(ask: questions.isEmpty ? [.srvr] : questions)
         case .kafka(let ask):
-            let questions: [KafkaQuestion] = self.words(ask)
+            let questions: [KafkaProbeSpec] = self.words(ask)
             return .kafka(ask: questions.isEmpty ? [.metadata] : questions)
         case .tls(let question, let span): return self.tls(question, at: span, scope)
         case .prometheus(let question):

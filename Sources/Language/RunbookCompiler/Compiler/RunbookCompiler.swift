@@ -19,7 +19,7 @@ package struct RunbookCompiler {
     var parameterUse = NameUse("parameters")
     var settingUse = NameUse("settings")
     var stepUse = NameUse("steps")
-    /// Whether ``QuestionRules`` have anything to look at.
+    /// Whether ``ProbeFieldRules`` have anything to look at.
     var readsAskedField = false
     /// The other clusters that expressions name, in the order of their first mention.
     var clusterNames: [PlanClusterName] = []
@@ -163,7 +163,7 @@ package struct RunbookCompiler {
             self.warnOfUnusedSettings()
             self.warnOfIdleProperties(plan)
         }
-        let rules = ExpertRules(
+        let rules = LintRules(
             syntax: self.syntax,
             plan: plan,
             lists: self.lists,

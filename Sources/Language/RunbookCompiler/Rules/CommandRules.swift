@@ -9,7 +9,7 @@ private typealias Code = Diagnostic.Code
 
 /// What commands are known to do, and what their steps say of them: each judged by itself, whatever stands around it.
 enum CommandRules {
-    static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+    static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.isFamiliar || act.isMarked else {
             return []
         }
@@ -27,7 +27,7 @@ enum CommandRules {
     }
 
     /// An effect that is too mild for a command: the guard rails would look the other way.
-    private static func tooMild(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func tooMild(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let declared = act.syntax.effect else {
             return []
         }
@@ -82,7 +82,7 @@ enum CommandRules {
     }
 
     /// SIGKILL as the first act: nothing is flushed, and the start afterwards takes as long as the recovery.
-    private static func killed(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func killed(_ act: RuleRegion.Action) -> [Diagnostic] {
         var hasAsked = false
         for command in act.commands {
             guard let program = command.program else {
@@ -133,7 +133,7 @@ enum CommandRules {
 
     static let marks = surrenders.map(\.mark) + [areYouOkayWord]
 
-    private static func givesDataAway(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func givesDataAway(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.isMarked, self.surrenders.contains(where: { act.holds($0.mark) }) else {
             return []
         }
@@ -159,7 +159,7 @@ enum CommandRules {
         "kafka-preferred-replica-election",
     ]
 
-    private static func oldOption(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func oldOption(_ act: RuleRegion.Action) -> [Diagnostic] {
         for command in act.commands {
             guard let program = command.program, self.withoutZooKeeper.contains(program),
                 command.bare.lazy.map(\.text).contains(where: { $0 == "--zookeeper" || $0.hasPrefix("--zookeeper=") })
@@ -179,7 +179,7 @@ enum CommandRules {
     }
 
     /// Partitions that move at full speed take the disks and the network from the clients.
-    private static func fullSpeed(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func fullSpeed(_ act: RuleRegion.Action) -> [Diagnostic] {
         for command in act.commands {
             guard command.program == "kafka-reassign-partitions" else {
                 continue
@@ -206,7 +206,7 @@ enum CommandRules {
     private static let areYouOkayWord: StaticString = "ruok"
 
     /// `ruok` is answered by a process that serves nobody.
-    private static func areYouOkay(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func areYouOkay(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.holds(self.areYouOkayWord),
             let command = act.commands.first(where: { self.asksWhetherOkay($0.words) })
         else {

@@ -11,7 +11,7 @@ private typealias Code = Diagnostic.Code
 
 /// What protects data: copies that were checked, fresh looks after a gate, fences before promotions.
 enum DataRules {
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         // In a loop, the copy may have been made by a step outside.
         let hasLoop = regions.contains { $0.loop != nil }
         let allCopies = hasLoop ? regions.flatMap(\.acts).filter { Self.copies($0) } : []
@@ -30,8 +30,8 @@ enum DataRules {
 
     private static func unsavedWipes(
         _ region: RuleRegion,
-        _ allCopies: [RuleRegion.Act],
-        _ rules: ExpertRules
+        _ allCopies: [RuleRegion.Action],
+        _ rules: LintRules
     ) -> [Diagnostic] {
         guard region.effects.contains(.wipes) else {
             return []
@@ -76,7 +76,8 @@ enum DataRules {
     }
 
     /// Whether the copy is of what lies on nodes of another role: its programs reach no other host.
-    private static func isElsewhere(_ copy: RuleRegion.Act, than wipe: RuleRegion.Act, _ rules: ExpertRules) -> Bool {
+    private static func isElsewhere(_ copy: RuleRegion.Action, than wipe: RuleRegion.Action, _ rules: LintRules) -> Bool
+    {
         let roles = [copy, wipe].map { act in
             let names = act.known.origins(of: act.nodes)
             return Set(rules.syntax.selections.filter { names.contains($0.name.value) }.compactMap(\.role?.value))
@@ -93,7 +94,7 @@ enum DataRules {
         return commands.contains("mv") && !commands.contains("rm")
     }
 
-    private static func copies(_ act: RuleRegion.Act) -> Bool {
+    private static func copies(_ act: RuleRegion.Action) -> Bool {
         let programs: Set<String> = [
             "tar", "rsync", "cp", "zkSnapshotToolkit", "restic", "borg", "rclone", "pg_dump", "zfs",
         ]
@@ -112,17 +113,21 @@ enum DataRules {
         return command.program == "tar" && (mode == "--list" || !mode.hasPrefix("--") && mode.contains("t"))
     }
 
-    private static func isChecked(_ act: RuleRegion.Act) -> Bool {
+    private static func isChecked(_ act: RuleRegion.Action) -> Bool {
         let marks = ["sum", "cmp ", "diff ", "tar t", "tar -t", "tar --list", "--verify", "check", "--compare"]
         return act.step.verify != nil || marks.contains { act.syntax.text.contains($0) }
     }
 
     /// Whether a step of its own reads the copy back: it checks a file that the copy names, and that is not what is destroyed.
-    private static func reads(_ copy: RuleRegion.Act, in act: RuleRegion.Act, before wipes: [RuleRegion.Act]) -> Bool {
+    private static func reads(
+        _ copy: RuleRegion.Action,
+        in act: RuleRegion.Action,
+        before wipes: [RuleRegion.Action]
+    ) -> Bool {
         guard let last = wipes.last, act.index < last.index, act.index != copy.index, self.isChecked(act) else {
             return false
         }
-        func words(_ act: RuleRegion.Act) -> [String] { act.commands.flatMap(\.words).map(\.text) }
+        func words(_ act: RuleRegion.Action) -> [String] { act.commands.flatMap(\.words).map(\.text) }
         let gone = wipes.flatMap(words)
         let files = words(copy).filter { file in file.contains("/") && !gone.contains { $0.hasPrefix(file) } }
         return words(act).contains(where: files.contains)
@@ -245,7 +250,7 @@ enum DataRules {
 
     // MARK: Failover
 
-    private static func promotions(_ region: RuleRegion, _ rules: ExpertRules) -> [Diagnostic] {
+    private static func promotions(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard region.loop == nil, region.effects.contains(.promotes) else {
             return []
         }
@@ -306,7 +311,7 @@ extension StepSyntax {
     }
 }
 
-extension RuleRegion.Act {
+extension RuleRegion.Action {
     /// The expressions that decide whether, and on what, it acts.
     fileprivate var guards: [ExpressionSyntax] {
         [self.step.when, self.syntax.targets?.nodes].compactMap { $0 }

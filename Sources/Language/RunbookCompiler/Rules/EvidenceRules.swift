@@ -11,16 +11,16 @@ private typealias Code = Diagnostic.Code
 
 /// What counts as evidence that something works.
 struct EvidenceRules {
-    private let rules: ExpertRules
+    private let rules: LintRules
     /// The selections of ZooKeeper's members, sorted.
     private let ensembles: [String]
 
-    init(_ rules: ExpertRules) {
+    init(_ rules: LintRules) {
         self.rules = rules
         self.ensembles = rules.selections(ofRole: "zookeeper").sorted()
     }
 
-    func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+    func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         self.ensembles.first.map { self.brokerWithoutQuorum(act, of: $0) } ?? []
     }
 
@@ -92,7 +92,7 @@ struct EvidenceRules {
     }
 
     /// A broker that starts without a quorum blocks, and exits.
-    private func brokerWithoutQuorum(_ act: RuleRegion.Act, of ensemble: String) -> [Diagnostic] {
+    private func brokerWithoutQuorum(_ act: RuleRegion.Action, of ensemble: String) -> [Diagnostic] {
         guard let effect = act.effect(onService: "kafka"), effect == .starts || effect == .restarts,
             act.step.require == nil
         else {

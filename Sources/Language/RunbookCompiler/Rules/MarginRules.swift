@@ -15,7 +15,7 @@ enum MarginRules {
     /// Of one list of steps; what more there are is not compared.
     private static let mostStops = 20
 
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = rules.selections(ofRole: "zookeeper").union(rules.selections(ofRole: "kraft_controller"))
         return regions.filter { $0.effects.contains(.stops) }.flatMap { region in
             let stops = region.acts.lazy.compactMap { Stop($0, in: region, members, rules) }.prefix(self.mostStops)
@@ -24,11 +24,11 @@ enum MarginRules {
     }
 
     private struct Stop {
-        let act: RuleRegion.Act
+        let act: RuleRegion.Action
         let targets: Targets
 
         /// Nothing for what is no stop of members, or says itself when it is refused.
-        init?(_ act: RuleRegion.Act, in region: RuleRegion, _ members: Set<String>, _ rules: ExpertRules) {
+        init?(_ act: RuleRegion.Action, in region: RuleRegion, _ members: Set<String>, _ rules: LintRules) {
             guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
                 act.isOver(members, in: region) || act.effect(onService: "zookeeper") == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
@@ -58,7 +58,7 @@ enum MarginRules {
             _ node: CELNode,
             in region: RuleRegion,
             _ members: Set<String>,
-            _ rules: ExpertRules,
+            _ rules: LintRules,
             isChosen: Bool = false
         ) {
             switch node.kind {
@@ -136,7 +136,7 @@ extension CELExpression {
     }
 }
 
-extension RuleRegion.Act {
+extension RuleRegion.Action {
     /// Whether its own commands bring back what they stop.
     fileprivate var startsAgain: Bool {
         self.commands.contains { $0.known?.effect == .starts || $0.known?.effect == .restarts }
@@ -160,7 +160,7 @@ extension RuleRegion {
 }
 
 extension Diagnostic {
-    fileprivate static func stopsTooMany(_ message: String, _ act: RuleRegion.Act, notes: [Note] = []) -> Self {
+    fileprivate static func stopsTooMany(_ message: String, _ act: RuleRegion.Action, notes: [Note] = []) -> Self {
         .advice(
             Code(416),
             "\(message), and a quorum of three bears the loss of one",

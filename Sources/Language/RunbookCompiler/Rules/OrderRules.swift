@@ -11,32 +11,32 @@ private typealias Code = Diagnostic.Code
 
 /// One at a time, and nobody next before the last one is back.
 struct OrderRules {
-    private let rules: ExpertRules
+    private let rules: LintRules
     /// The selections whose nodes make a cluster together.
     private let members: Set<String>
 
-    init(_ rules: ExpertRules) {
+    init(_ rules: LintRules) {
         self.rules = rules
         self.members = Set(["zookeeper", "kafka_broker", "kraft_controller"].flatMap(rules.selections(ofRole:)))
     }
 
-    func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+    func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         self.isJudged(act) ? self.withoutLooking(act) + self.severalAtOnce(act) + self.goesOn(act) : []
     }
 
     func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.filter { $0.loop != nil }.flatMap { region in
-            Deed.first(of: region.acts.filter(self.isJudged), region.calls).map { self.loop(region, $0) } ?? []
+            Disruption.first(of: region.acts.filter(self.isJudged), region.calls).map { self.loop(region, $0) } ?? []
         }
     }
 
     /// Whoever stops all of them need not be told that it is several at once.
-    private func isJudged(_ act: RuleRegion.Act) -> Bool {
+    private func isJudged(_ act: RuleRegion.Action) -> Bool {
         act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step))
     }
 
     /// Several members of a cluster taken down together; under a `require` they are taken one at a time, whatever the size says.
-    func severalAtOnce(_ act: RuleRegion.Act) -> [Diagnostic] {
+    func severalAtOnce(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let batch = act.syntax.batch,
             let size = ([batch.size].compactMap { $0 } + batch.ramp).first(where: \.value.isMoreThanOne),
             act.effect.takesDown, act.step.require == nil,
@@ -55,7 +55,7 @@ struct OrderRules {
     }
 
     /// Failures that are tolerated around a stop.
-    private func goesOn(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private func goesOn(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let failures = act.syntax.batch?.maxFailures, failures.value.isMoreThanNone else {
             return []
         }
@@ -70,7 +70,7 @@ struct OrderRules {
     }
 
     /// A restart of a whole selection that never looks whether the last one is back.
-    private func withoutLooking(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private func withoutLooking(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.effect == .restarts, act.step.verify == nil, let name = act.syntax.targets?.nodes?.cel?.text,
             self.members.contains(name),
             // A condition on the same nodes sees before each whether the last one is back.
@@ -89,15 +89,15 @@ struct OrderRules {
     }
 
     /// What takes nodes down: a command, or a runbook that is called.
-    struct Deed {
+    struct Disruption {
         let index: Int
         let step: StepSyntax
         let restarts: Bool
 
-        static func first(of acts: [RuleRegion.Act], _ calls: [RuleRegion.Call]) -> Deed? {
-            let own = acts.first.map { Deed(index: $0.index, step: $0.step, restarts: $0.effect == .restarts) }
+        static func first(of acts: [RuleRegion.Action], _ calls: [RuleRegion.Call]) -> Disruption? {
+            let own = acts.first.map { Disruption(index: $0.index, step: $0.step, restarts: $0.effect == .restarts) }
             let called = calls.first { !$0.effects.isDisjoint(with: [.stops, .restarts, .wipes]) }.map { call in
-                Deed(
+                Disruption(
                     index: call.index,
                     step: call.step,
                     restarts: call.effects.contains(.restarts) || call.effects.contains(.starts)
@@ -107,7 +107,7 @@ struct OrderRules {
         }
     }
 
-    private func loop(_ region: RuleRegion, _ act: Deed) -> [Diagnostic] {
+    private func loop(_ region: RuleRegion, _ act: Disruption) -> [Diagnostic] {
         guard let loop = region.loop else {
             return []
         }
@@ -134,7 +134,7 @@ struct OrderRules {
         }
         // What is stopped first and started later comes back by the start.
         let start = region.acts.first { $0.index > act.index && $0.effect == .starts }
-        guard let back = act.restarts ? act : start.map({ Deed(index: $0.index, step: $0.step, restarts: false) })
+        guard let back = act.restarts ? act : start.map({ Disruption(index: $0.index, step: $0.step, restarts: false) })
         else {
             return found
         }
@@ -142,7 +142,7 @@ struct OrderRules {
     }
 
     /// Follows the ways from the step that should bring the node back: none may end the turn before somebody has seen that it is.
-    private func unguardedTurn(_ region: RuleRegion, after back: Deed) -> [Diagnostic] {
+    private func unguardedTurn(_ region: RuleRegion, after back: Disruption) -> [Diagnostic] {
         var seen = StateSet(count: region.states.count)
         /// Each with the route of a failure by which it was come to, if there was one.
         var ways: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [(.state(back.index), nil)]
@@ -168,7 +168,7 @@ struct OrderRules {
 
 extension RuleRegion {
     /// Whether the step's success may tell that the node of this turn is back, or that people want to go on.
-    fileprivate func isGate(_ index: Int, for back: OrderRules.Deed) -> Bool {
+    fileprivate func isGate(_ index: Int, for back: OrderRules.Disruption) -> Bool {
         let step = self.steps[index]
         switch step.verb {
         case .wait(let wait):

@@ -11,7 +11,7 @@ private typealias Code = Diagnostic.Code
 
 /// What keeps a quorum, and what counts as having one.
 enum QuorumRules {
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = rules.selections(ofRole: "zookeeper").union(rules.selections(ofRole: "kraft_controller"))
         let together = self.together(regions, members)
         guard !members.isEmpty else {
@@ -88,7 +88,7 @@ enum QuorumRules {
         _ region: RuleRegion,
         _ regions: [RuleRegion],
         _ members: Set<String>,
-        _ rules: ExpertRules
+        _ rules: LintRules
     ) -> [Diagnostic] {
         guard region.effects.contains(.wipes) else {
             return []
@@ -163,7 +163,7 @@ extension Selection {
     var isOfQuorum: Bool { self.role == "zookeeper" || self.role == "kraft_controller" }
 }
 
-extension RuleRegion.Act {
+extension RuleRegion.Action {
     /// Whether its targets come from one of the selections, by name or through the loop around it.
     func isOver(_ selections: Set<String>, in region: RuleRegion? = nil) -> Bool {
         let names = self.known.origins(of: self.nodes)

@@ -27,7 +27,7 @@ struct RuleRegion {
     /// A step that runs a command.
     ///
     /// A class, and with its commands read once: every rule looks at every act, and a runbook may have ten thousand.
-    final class Act {
+    final class Action {
         let index: Int
         let step: StepSyntax
         let syntax: RunSyntax
@@ -56,7 +56,7 @@ struct RuleRegion {
             self.syntax = syntax
             self.effect = effect
             self.commands = commands
-            self.isMarked = self.commands.contains { MarkFilter.rules.mayHold($0.words) }
+            self.isMarked = self.commands.contains { SubstringPrefilter.rules.mayHold($0.words) }
             self.isFamiliar = self.commands.contains(where: \.isFamiliar)
         }
 
@@ -74,7 +74,7 @@ struct RuleRegion {
             return index.flatMap { self.commands[$0].known?.effect }
         }
 
-        /// Whether the text stands in the commands as they would be typed; it must be one of ``MarkFilter/rules``.
+        /// Whether the text stands in the commands as they would be typed; it must be one of ``SubstringPrefilter/rules``.
         func holds(_ mark: StaticString) -> Bool {
             self.isMarked && self.typed.holds(mark)
         }
@@ -174,7 +174,7 @@ struct RuleRegion {
 
     // What rules ask for is sorted out while the steps are compiled: most of them are about few of the steps, and there may be ten thousand.
 
-    private(set) var acts: [Act] = []
+    private(set) var acts: [Action] = []
     /// What the acts do, all in all.
     private(set) var effects: Set<EffectClass> = []
     /// The steps that wait, those that ask people, those that tell them and say what happens if they cannot, and those that hold steps.
@@ -211,7 +211,7 @@ struct RuleRegion {
                 self.effects.insert(effect)
             }
             self.acts.append(
-                Act(index: index, step: step, syntax: syntax, effect: effect, commands: scope.commands, known: known)
+                Action(index: index, step: step, syntax: syntax, effect: effect, commands: scope.commands, known: known)
             )
         case .request(let syntax): self.requests.append((step, syntax))
         case .probe: self.probes.append(index)

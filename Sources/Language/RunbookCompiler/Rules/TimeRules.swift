@@ -17,12 +17,12 @@ enum TimeRules {
     /// Restarts of one node that a person would still let pass.
     private static let mostRestarts = 3
 
-    static func check(_ act: RuleRegion.Act) -> [Diagnostic] {
+    static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         (act.effect == .stops || act.effect == .restarts ? self.hastyStop(act) + self.stubbornRestart(act) : [])
             + self.pauseBeyondBudget(act.step)
     }
 
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let acts = rules.acts(regions)
         var found: [Diagnostic] = []
         for region in regions {
@@ -35,7 +35,7 @@ enum TimeRules {
         return found + (acts ? self.triggers(rules) : []) + self.lockless(regions, rules)
     }
 
-    private static func hastyStop(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func hastyStop(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let effect = act.effect(onService: "kafka"), effect == .stops || effect == .restarts,
             act.step.computedTimeout == nil
         else {
@@ -57,7 +57,7 @@ enum TimeRules {
         ]
     }
 
-    private static func stubbornRestart(_ act: RuleRegion.Act) -> [Diagnostic] {
+    private static func stubbornRestart(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.effect == .restarts else {
             return []
         }
@@ -125,7 +125,7 @@ enum TimeRules {
     }
 
     /// Time that the run, or the step, does not have.
-    private static func beyondDeadline(_ step: StepSyntax, _ rules: ExpertRules) -> [Diagnostic] {
+    private static func beyondDeadline(_ step: StepSyntax, _ rules: LintRules) -> [Diagnostic] {
         let timeout: Spanned<Milliseconds>? =
             switch step.verb {
             case .approve(let gate): gate.timeout
@@ -149,7 +149,7 @@ enum TimeRules {
     }
 
     /// A wait that fails while nobody is told and nothing is tidied up.
-    private static func waitsIntoNothing(_ region: RuleRegion, _ rules: ExpertRules) -> [Diagnostic] {
+    private static func waitsIntoNothing(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.onFailure == nil, rules.syntax.finally == nil, !region.isHandled else {
             return []
         }
@@ -169,7 +169,7 @@ enum TimeRules {
         }
     }
 
-    private static func triggers(_ rules: ExpertRules) -> [Diagnostic] {
+    private static func triggers(_ rules: LintRules) -> [Diagnostic] {
         let isAutomatic = rules.plan.autonomy == .automatic
         return rules.syntax.triggers.flatMap { trigger -> [Diagnostic] in
             var found: [Diagnostic] = []
@@ -198,7 +198,7 @@ enum TimeRules {
     }
 
     /// Two runs on one cluster can each be right and together take it down.
-    private static func lockless(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    private static func lockless(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.locks.isEmpty, rules.startsByItself,
             let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.changesTheWorld })
         else {

@@ -17,7 +17,7 @@ enum TrustRules {
     /// Of one list of steps; what more there are is not looked at.
     private static let mostMessages = 50
 
-    static func check(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let brokers = rules.selections(ofRole: "kafka_broker")
         return regions.flatMap { region in
             self.cutRecovery(region, brokers) + self.rollWithoutClients(region, brokers, rules)
@@ -69,7 +69,7 @@ enum TrustRules {
     private static func rollWithoutClients(
         _ region: RuleRegion,
         _ brokers: Set<String>,
-        _ rules: ExpertRules
+        _ rules: LintRules
     ) -> [Diagnostic] {
         guard let loop = region.loop, !rules.hasWarned(of: loop.step),
             let act = region.acts.first(where: {
@@ -131,7 +131,7 @@ enum TrustRules {
     // MARK: Identity
 
     /// Epochs are compared, and those of two clusters have nothing to do with one another.
-    private static func strangeCluster(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    private static func strangeCluster(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = rules.selections(ofRole: "zookeeper")
         guard !members.isEmpty else {
             return []
@@ -161,7 +161,7 @@ enum TrustRules {
     // MARK: Rehearsal
 
     /// What acts by itself, and of which nothing has been proved.
-    private static func untried(_ regions: [RuleRegion], _ rules: ExpertRules) -> [Diagnostic] {
+    private static func untried(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.startsByItself,
             let autonomy = rules.syntax.autonomy, rules.acts(regions)
         else {

@@ -11,7 +11,7 @@ struct MisspeltKeys {
     /// The diagnostics of the keys, each with its slip.
     private let misspelt: [Diagnostic]
     /// By the place of the key.
-    private let slips: [SourceSpan: Diagnostic.Slip]
+    private let slips: [SourceSpan: Diagnostic.Typo]
 
     /// A file with more slips than this is read as it stands.
     private static let limit = 50

@@ -36,7 +36,7 @@ extension RunbookParser {
             syntax.nodes.append((selection, Spanned(count, at: node.span)))
         }
         for (selection, node) in reader.named("begin", "a mapping of selections to how their nodes may be") ?? [] {
-            let states: [Spanned<NodeBeginning>]? = self.words(node, selection.value, "a list of states", reader)
+            let states: [Spanned<NodeInitialState>]? = self.words(node, selection.value, "a list of states", reader)
             if let states {
                 syntax.begin.append((selection, states))
             }

@@ -10,7 +10,7 @@ import RunbookYAML
 /// Every key is read, also when one that is required is missing, so that all mistakes are said at once.
 extension RunbookParser {
     static func tls(_ body: inout MappingReader, at span: SourceSpan) -> ProbeKindSyntax? {
-        let question = TLSQuestion(
+        let question = TLSProbeSpec(
             address: body.template("address"),
             port: body.text("port")?.value,
             name: body.template("name")
@@ -24,14 +24,14 @@ extension RunbookParser {
         guard let url, let query else {
             return nil
         }
-        return .prometheus(PrometheusQuestion(url: url, query: query))
+        return .prometheus(PrometheusProbeSpec(url: url, query: query))
     }
 
     static func dns(_ body: inout MappingReader) -> ProbeKindSyntax? {
         let name = body.requiredTemplate("name", because: "the name whose addresses are asked for")
         let type: Spanned<DNSAddressType>? = body.word("type")
         let server = body.template("server")
-        return name.map { .dns(DNSQuestion(name: $0, type: type?.value ?? .four, server: server)) }
+        return name.map { .dns(DNSProbeSpec(name: $0, type: type?.value ?? .four, server: server)) }
     }
 
     static func jmx(_ body: inout MappingReader, at span: SourceSpan) -> ProbeKindSyntax? {
@@ -43,7 +43,7 @@ extension RunbookParser {
         guard let mbean, let attribute else {
             return nil
         }
-        return .jmx(JMXQuestion(url: url, port: port, mbean: mbean, attribute: attribute, path: path), span: span)
+        return .jmx(JMXProbeSpec(url: url, port: port, mbean: mbean, attribute: attribute, path: path), span: span)
     }
 }
 
@@ -53,7 +53,7 @@ extension RunbookParser {
         let pod = body.template("pod")
         let selector = body.template("selector")
         return namespace.map {
-            .kubernetes(KubernetesQuestion(namespace: $0, pod: pod, selector: selector), span: span)
+            .kubernetes(KubernetesProbeSpec(namespace: $0, pod: pod, selector: selector), span: span)
         }
     }
 }

@@ -73,7 +73,7 @@ extension RunbookParser {
     }
 
     /// What calls off a trigger of the kind `trigger`.
-    private func callOff(_ node: YAMLNode, of trigger: String?) -> CallOffSyntax? {
+    private func callOff(_ node: YAMLNode, of trigger: String?) -> InhibitorSyntax? {
         let example = "write unless: { alert: KafkaBrokerUp, within: 5m }"
         guard var reader = MappingReader(node, what: "'unless'", sink: self.sink, help: example) else {
             return nil
@@ -86,7 +86,7 @@ extension RunbookParser {
         let within = reader.interval("within")
         let kind = kinds.first?.key.text ?? "condition"
         self.refuseLabels(kind, trigger, reader)
-        let sign: CallOffSyntax.Sign?
+        let sign: InhibitorSyntax.Sign?
         if kinds.count > 1 {
             self.sink.report(.severalTriggers(at: kinds[1].key.span, first: kinds[0].key.span))
             sign = nil
@@ -95,7 +95,7 @@ extension RunbookParser {
         } else {
             sign = reader.text(kind).map { .alert(kind == "alert" ? .alert : .webhook, $0, labels: labels, same: same) }
         }
-        return sign.flatMap { sign in within.map { CallOffSyntax(sign: sign, within: $0) } }
+        return sign.flatMap { sign in within.map { InhibitorSyntax(sign: sign, within: $0) } }
     }
 
     /// A condition has no labels, and nothing has the same ones as a trigger without any.
@@ -120,7 +120,7 @@ extension RunbookParser {
 
     private func time(_ text: Spanned<String>, _ node: YAMLNode, _ timezone: inout Spanned<String>?) -> Spanned<String>?
     {
-        do throws(CronSchedule.Mistake) {
+        do throws(CronSchedule.ParseError) {
             let schedule = try CronSchedule(text.value)
             let zone = try schedule.timezone(beside: timezone?.value)
             timezone = timezone ?? zone.map { Spanned($0, at: text.span) }
@@ -155,7 +155,7 @@ extension RunbookParser {
 }
 
 extension Diagnostic {
-    fileprivate static func badTime(_ mistake: CronSchedule.Mistake, at span: SourceSpan) -> Self {
+    fileprivate static func badTime(_ mistake: CronSchedule.ParseError, at span: SourceSpan) -> Self {
         Self(code: Code(127), severity: .error, message: mistake.message, span: span, help: mistake.help)
     }
 }

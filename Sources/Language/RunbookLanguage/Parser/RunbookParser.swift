@@ -42,7 +42,7 @@ package struct RunbookParser {
     private static func parseAsWritten(
         _ root: YAMLNode
     ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic], known: [SourceSpan: Set<String>]) {
-        let sink = DiagnosticSink(memory: ExpressionMemory(), remembersKeys: false)
+        let sink = DiagnosticSink(memory: ExpressionCache(), remembersKeys: false)
         let syntax = RunbookParser(sink: sink).runbook(root)
         guard sink.lacksKeys else {
             return (syntax, sink.diagnostics, [:])

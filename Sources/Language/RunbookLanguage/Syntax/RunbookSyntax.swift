@@ -71,7 +71,7 @@ package struct TriggerSyntax: Sendable {
     package var holdsFor: Spanned<Milliseconds>?
     /// How often it has to come before it starts anything.
     package var times: Spanned<RateLimit>?
-    package var unless: CallOffSyntax?
+    package var unless: InhibitorSyntax?
     package var cooldown: Spanned<Milliseconds>?
     package var limit: Spanned<RateLimit>?
 }
@@ -93,7 +93,7 @@ package struct AlertSyntax: Sendable {
     /// A time has one blank between its fields.
     package var name: Spanned<String>
     package var times: Spanned<RateLimit>?
-    package var unless: CallOffSyntax?
+    package var unless: InhibitorSyntax?
     package var labels: [TextPairSyntax]
     /// Which parameter takes the value of which label.
     package var parameters: [TextPairSyntax]
@@ -104,7 +104,7 @@ package struct AlertSyntax: Sendable {
 }
 
 /// `unless: { alert: NAME, within: 5m }`.
-package struct CallOffSyntax: Sendable {
+package struct InhibitorSyntax: Sendable {
     package enum Sign: Sendable {
         case condition(ExpressionSyntax)
         case alert(AlertSyntax.Kind, Spanned<String>, labels: [TextPairSyntax], same: [Spanned<String>])
@@ -151,7 +151,7 @@ package struct AssumptionsSyntax: Sendable {
     package var cancels: Spanned<Int>?
     package var approvals: [Spanned<ApprovalAnswer>]?
     package var nodes: [(selection: Spanned<String>, count: Spanned<Int>)] = []
-    package var begin: [(selection: Spanned<String>, states: [Spanned<NodeBeginning>])] = []
+    package var begin: [(selection: Spanned<String>, states: [Spanned<NodeInitialState>])] = []
     package var prints: [Spanned<String>]?
 }
 

@@ -9,7 +9,7 @@ package import RunbookSource
 extension Diagnostic {
     /// Of a key in a section that is acted upon in part, the section may say where the meaning is to be had.
     package static func notActedUpon(_ key: String, at span: SourceSpan) -> Self {
-        let instead = UnactedKeys.instead[key]
+        let instead = UnsupportedKeys.instead[key]
         let other = instead.map { "\($0); " } ?? ""
         let help = "\(other)delete it, or leave it for a later version; the rest of the file is used"
         return self.warning(500, "this version does nothing with '\(key)'", at: span, help: help)

@@ -34,7 +34,7 @@ extension Diagnostic {
         file: String,
         known: [String],
         at span: SourceSpan,
-        slip: Slip? = nil
+        slip: Typo? = nil
     ) -> Self {
         Self(
             code: Code(563),

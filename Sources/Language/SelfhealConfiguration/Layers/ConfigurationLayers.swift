@@ -25,7 +25,7 @@ struct ConfigurationLayers {
     }
 
     let sources: ConfigurationSources
-    private(set) var folders: LocalFolders
+    private(set) var folders: LocalDirectories
     private(set) var files: [SourceFile] = []
     private(set) var sought: [String] = []
     private(set) var environment: String?
@@ -37,7 +37,7 @@ struct ConfigurationLayers {
     private var syntax: [Diagnostic] = []
     private var overlays: [Overlay] = []
 
-    init(_ sources: ConfigurationSources, folders: LocalFolders) {
+    init(_ sources: ConfigurationSources, folders: LocalDirectories) {
         self.sources = sources
         self.folders = folders
     }
@@ -47,8 +47,8 @@ struct ConfigurationLayers {
     /// Everything that is written, with its references as they are; nothing when there is no telling what was meant.
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
-        self.files.append(SecretWords.covering(main))
-        self.syntax += SecretWords.diagnostics(of: main)
+        self.files.append(SecretKeyNames.covering(main))
+        self.syntax += SecretKeyNames.diagnostics(of: main)
         guard let root = main.root else {
             return nil
         }
@@ -190,10 +190,10 @@ struct ConfigurationLayers {
         return self.sources.read(path).map { bytes in
             let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
             if !self.files.contains(where: { $0.path == path }) {
-                self.files.append(SecretWords.covering(document))
+                self.files.append(SecretKeyNames.covering(document))
             }
-            self.folders.others[path] = LocalFolders.folder(of: path)
-            self.syntax += SecretWords.diagnostics(of: document)
+            self.folders.others[path] = LocalDirectories.folder(of: path)
+            self.syntax += SecretKeyNames.diagnostics(of: document)
             return document.root.flatMap { self.mapping($0, "'\(path)'") }
         }
     }

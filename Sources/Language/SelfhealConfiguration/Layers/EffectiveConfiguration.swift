@@ -142,7 +142,7 @@ private struct EffectiveReading {
         guard !isName, !scalar.text.isEmpty else {
             return false
         }
-        return SecretWords.hides(scalar.text, at: path)
+        return SecretKeyNames.hides(scalar.text, at: path)
     }
 }
 

@@ -21,7 +21,7 @@ struct EnvironmentExpansion {
     }
 
     let environment: [String: String]
-    let folders: LocalFolders
+    let folders: LocalDirectories
     let read: ConfigurationSources.Reader
     /// The files that references name, whether or not they are there.
     private(set) var secretFiles: [String] = []
@@ -46,7 +46,7 @@ struct EnvironmentExpansion {
     /// A secret is a line, and not a disk image.
     private static let secretLimit = 64 << 10
 
-    init(_ sources: ConfigurationSources, folders: LocalFolders) {
+    init(_ sources: ConfigurationSources, folders: LocalDirectories) {
         self.environment = sources.environment
         self.read = sources.read
         self.folders = folders
@@ -59,7 +59,7 @@ struct EnvironmentExpansion {
 
     /// Expands all that is acted upon.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
-        self.expand(root, skipping: UnactedKeys.root) { UnactedKeys.inside($0) }
+        self.expand(root, skipping: UnsupportedKeys.root) { UnsupportedKeys.inside($0) }
     }
 
     /// With the reference in place of what a file said: a secret that stands under the wrong key is one still.

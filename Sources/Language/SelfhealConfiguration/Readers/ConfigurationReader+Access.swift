@@ -12,7 +12,7 @@ struct DefaultAccess {
     var user: String?
     var port: Int?
     var identityFile: String?
-    var proof = SSHProof()
+    var proof = SSHCredentials()
     var knownHosts: String?
     var jump: [Spanned<String>]?
     var become: Become?

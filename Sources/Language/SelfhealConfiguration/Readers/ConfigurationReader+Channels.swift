@@ -19,7 +19,7 @@ extension ConfigurationReader {
             return []
         }
         defer { reader.finish() }
-        self.skip(UnactedKeys.notifications, &reader)
+        self.skip(UnsupportedKeys.notifications, &reader)
         var channels = reader.named("channels", "a mapping of names to channels")?.compactMap(self.channel) ?? []
         // A mail server that stands alone is a channel of that name.
         if let pair = reader.pair("smtp") {

@@ -13,7 +13,7 @@ struct JumpHost {
 }
 
 /// Which ways were asked for, by the name of who is at their end.
-final class WantedJumps {
+final class JumpRequests {
     var jumps: [String: [Spanned<String>]] = [:]
 }
 
@@ -99,10 +99,10 @@ extension ConfigurationReader {
         reader.text("known_hosts").map { self.folders.resolve($0) }
     }
 
-    func proof(_ reader: inout MappingReader, _ defaults: SSHProof = SSHProof()) -> SSHProof {
+    func proof(_ reader: inout MappingReader, _ defaults: SSHCredentials = SSHCredentials()) -> SSHCredentials {
         let hasOwnFile = reader.pair("identity_file") != nil
         let passphrase = reader.text("passphrase").flatMap { self.secretSource($0, "a passphrase") }
-        var proof = SSHProof(passphrase: passphrase ?? (hasOwnFile ? nil : defaults.passphrase))
+        var proof = SSHCredentials(passphrase: passphrase ?? (hasOwnFile ? nil : defaults.passphrase))
         guard let pair = reader.pair("agent") else {
             _ = reader.take("public_key")
             proof.agent = hasOwnFile ? nil : defaults.agent
@@ -170,7 +170,7 @@ extension ConfigurationReader {
 }
 
 /// What a login proves itself with, beside a key file.
-struct SSHProof {
+struct SSHCredentials {
     var passphrase: SecretSource?
     var agent: AgentAccess?
     /// Also where the agent's key could not be read, which is then said once.

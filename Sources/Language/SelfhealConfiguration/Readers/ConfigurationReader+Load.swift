@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -45,7 +45,7 @@ extension ConfigurationReader {
 
     func loadAwareThresholds(
         _ monitoring: inout MappingReader,
-        _ settings: inout WatchSettings,
+        _ settings: inout MonitorSettings,
         _ words: inout LoadWords
     ) {
         monitoring.section("load_aware_thresholds") { thresholds, key in

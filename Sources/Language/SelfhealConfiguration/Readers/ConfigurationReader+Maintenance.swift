@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
 import CronCalendar
+import Monitoring
 import RunVocabulary
 package import RunbookSource
 import RunbookYAML
@@ -94,7 +94,7 @@ extension ConfigurationReader {
         guard let text = reader.text(cron, "cron") else {
             return nil
         }
-        do throws(CronSchedule.Mistake) {
+        do throws(CronSchedule.ParseError) {
             let schedule = try CronSchedule(text.value)
             let zone = try schedule.timezone(beside: timezone?.value)
             timezone = timezone ?? zone.map { Spanned($0, at: text.span) }

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookCompiler
@@ -109,7 +109,7 @@ extension ConfigurationReader {
     // MARK: All nodes
 
     /// Gives every node the monitors that it names, else those that are for all, else the usual one.
-    func withMonitors(_ inventory: Inventory, _ general: [MonitorEntry]?, _ settings: WatchSettings) -> Inventory {
+    func withMonitors(_ inventory: Inventory, _ general: [MonitorEntry]?, _ settings: MonitorSettings) -> Inventory {
         var inventory = inventory
         for entry in (general ?? []) + self.ownMonitors.entries.sorted(by: { $0.key < $1.key }).flatMap(\.value) {
             self.checkTimes(of: entry, settings)
@@ -186,7 +186,7 @@ extension ConfigurationReader {
         _ entry: MonitorEntry,
         of node: Node,
         in inventory: Inventory,
-        _ settings: WatchSettings,
+        _ settings: MonitorSettings,
         isOwn: Bool
     ) -> NodeMonitor? {
         var monitor: NodeMonitor
@@ -215,7 +215,7 @@ extension ConfigurationReader {
         return monitor
     }
 
-    private func checkTimes(of entry: MonitorEntry, _ settings: WatchSettings) {
+    private func checkTimes(of entry: MonitorEntry, _ settings: MonitorSettings) {
         let every = entry.every?.value ?? settings.every
         if let timeout = entry.timeout, timeout.value >= every {
             self.sink.report(
@@ -248,10 +248,10 @@ extension MonitorWord {
             let port = node.ports[node.kafkaPortName(asking: [.metadata])]
             return port.map { _ in NodeMonitor(probe: .kafka(ask: [.metadata])) }
         case .tls:
-            let question = TLSQuestion<Template>(address: nil, port: "tls", name: nil)
+            let question = TLSProbeSpec<Template>(address: nil, port: "tls", name: nil)
             return node.ports["tls"].map { _ in NodeMonitor(probe: .tls(question)) }
         case .http:
-            let question = HTTPQuestion(url: nil, port: "http", path: nil)
+            let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
             return node.ports["http"].map { _ in NodeMonitor(probe: .http(question)) }
         case .jmx:
             guard node.ports["jolokia"] != nil, let mbean = Self.template("java.lang:type=Runtime"),
@@ -259,7 +259,7 @@ extension MonitorWord {
             else {
                 return nil
             }
-            let question = JMXQuestion<Template>(
+            let question = JMXProbeSpec<Template>(
                 url: nil,
                 port: "jolokia",
                 mbean: mbean,
@@ -273,7 +273,7 @@ extension MonitorWord {
             else {
                 return nil
             }
-            return NodeMonitor(probe: .kubernetes(KubernetesQuestion(namespace: namespace, pod: name)))
+            return NodeMonitor(probe: .kubernetes(KubernetesProbeSpec(namespace: namespace, pod: name)))
         }
     }
 

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -32,7 +32,7 @@ extension ConfigurationReader {
         return isOn ? HighThroughput(every: every, isPatient: isPatient) : nil
     }
 
-    func patience(_ mode: HighThroughput?, _ reader: inout MappingReader, _ settings: inout WatchSettings) {
+    func patience(_ mode: HighThroughput?, _ reader: inout MappingReader, _ settings: inout MonitorSettings) {
         let longest = self.span("longest_timeout", least: settings.timeout, &reader)
         if let longest, longest.value >= settings.every {
             self.sink.report(.lookLongerThanInterval(longest.value, settings.every, at: longest.span, interval: nil))

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -20,9 +20,9 @@ extension ConfigurationReader {
         _ reachable: Reachable,
         _ load: inout LoadWords
     ) -> (
-        settings: WatchSettings, runbooks: [Spanned<String>], monitors: [MonitorEntry]?, vantage: [Spanned<String>]
+        settings: MonitorSettings, runbooks: [Spanned<String>], monitors: [MonitorEntry]?, vantage: [Spanned<String>]
     ) {
-        var settings = WatchSettings()
+        var settings = MonitorSettings()
         let (monitors, vantage) = reader.take("monitoring").map { self.monitoring($0, &settings, &load) } ?? (nil, [])
         let runbooks = reader.take("watch").map { self.watch($0, reachable, &settings, &load) } ?? []
         return (settings, runbooks, monitors, vantage)
@@ -30,14 +30,14 @@ extension ConfigurationReader {
 
     private func monitoring(
         _ node: YAMLNode,
-        _ settings: inout WatchSettings,
+        _ settings: inout MonitorSettings,
         _ load: inout LoadWords
     ) -> (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) {
         guard var reader = MappingReader(node, what: "'monitoring'", sink: self.sink) else {
             return (nil, [])
         }
         defer { reader.finish() }
-        self.skip(UnactedKeys.monitoring, &reader)
+        self.skip(UnsupportedKeys.monitoring, &reader)
         let mode = reader.take("high_throughput_mode").flatMap(self.highThroughput)
         let usual = self.span("interval", orSeconds: "interval_seconds", least: .seconds(1), &reader)
         let every = mode?.every ?? usual
@@ -68,7 +68,7 @@ extension ConfigurationReader {
     private func watch(
         _ node: YAMLNode,
         _ reachable: Reachable,
-        _ settings: inout WatchSettings,
+        _ settings: inout MonitorSettings,
         _ load: inout LoadWords
     ) -> [Spanned<String>] {
         guard var reader = MappingReader(node, what: "'watch'", sink: self.sink) else {
@@ -107,7 +107,7 @@ extension ConfigurationReader {
     }
 
     /// How many runs of all runbooks together may begin.
-    private func limit(_ node: YAMLNode, _ settings: inout WatchSettings) {
+    private func limit(_ node: YAMLNode, _ settings: inout MonitorSettings) {
         guard var reader = MappingReader(node, what: "'limit'", sink: self.sink) else {
             return
         }
@@ -117,7 +117,7 @@ extension ConfigurationReader {
     }
 
     /// When the same again and again becomes something for people.
-    private func brake(_ node: YAMLNode, _ settings: inout WatchSettings) {
+    private func brake(_ node: YAMLNode, _ settings: inout MonitorSettings) {
         guard var reader = MappingReader(node, what: "'brake'", sink: self.sink) else {
             return
         }
@@ -129,7 +129,7 @@ extension ConfigurationReader {
         settings.brakeWindow = self.span("within", least: .seconds(1), &reader)?.value ?? settings.brakeWindow
     }
 
-    private func ask(_ node: YAMLNode, _ people: [Person], _ settings: inout WatchSettings) {
+    private func ask(_ node: YAMLNode, _ people: [Person], _ settings: inout MonitorSettings) {
         guard var reader = MappingReader(node, what: "'ask'", sink: self.sink) else {
             return
         }
@@ -148,7 +148,7 @@ extension ConfigurationReader {
     }
 
     /// How many targets one run may change, and all runs together.
-    private func touch(_ node: YAMLNode, _ settings: inout WatchSettings) {
+    private func touch(_ node: YAMLNode, _ settings: inout MonitorSettings) {
         guard var reader = MappingReader(node, what: "'touch'", sink: self.sink) else {
             return
         }
@@ -161,13 +161,13 @@ extension ConfigurationReader {
         }
     }
 
-    private func together(_ node: YAMLNode) -> TogetherLimits? {
+    private func together(_ node: YAMLNode) -> SharedBlastRadiusLimits? {
         guard var reader = MappingReader(node, what: "'together'", sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         let range = 1...WatchSettings.limitCeiling
-        var limits = TogetherLimits()
+        var limits = SharedBlastRadiusLimits()
         limits.targets = reader.int("targets", in: range)?.value
         limits.perDomain = reader.int("per_failure_domain", in: range)?.value
         limits.window = self.span("within", least: .seconds(1), &reader)?.value ?? limits.window
@@ -175,7 +175,7 @@ extension ConfigurationReader {
     }
 
     /// When a node changes too often to be believed.
-    private func flap(_ node: YAMLNode, _ settings: inout WatchSettings) {
+    private func flap(_ node: YAMLNode, _ settings: inout MonitorSettings) {
         guard var reader = MappingReader(node, what: "'flap'", sink: self.sink) else {
             return
         }

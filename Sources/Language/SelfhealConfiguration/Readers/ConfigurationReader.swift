@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -12,11 +12,11 @@ struct ConfigurationReader {
     let sink: DiagnosticSink
     /// The scalars that came from the environment, and so are no secrets in a file.
     let expanded: Set<SourceSpan>
-    let folders: LocalFolders
+    let folders: LocalDirectories
     /// Channels that are in the file, and not in the tree.
     let channelsLeftOut: [String]
     /// Which ways nodes want, until all that ways lead through are known.
-    let wanted = WantedJumps()
+    let wanted = JumpRequests()
     let ownMonitors = OwnMonitors()
     let windowNaming = WindowNaming()
 
@@ -26,7 +26,7 @@ struct ConfigurationReader {
         guard var reader = MappingReader(root, what: "the configuration", sink: self.sink, help: help) else {
             return nil
         }
-        self.skip(UnactedKeys.root, &reader)
+        self.skip(UnsupportedKeys.root, &reader)
         // Their work was done when the files were put together.
         _ = reader.pairs(of: ConfigurationLayers.keys)
         let environment = reader.text("environment")
@@ -99,10 +99,10 @@ struct ConfigurationReader {
     func skip(_ keys: Set<String>, _ reader: inout MappingReader) {
         for pair in keys.sorted().compactMap({ reader.pair($0) }) {
             let (key, span) = (pair.key.text, pair.key.span)
-            if UnactedKeys.harmless.contains(key) || pair.value["enabled"]?.scalar?.text == "false" {
+            if UnsupportedKeys.harmless.contains(key) || pair.value["enabled"]?.scalar?.text == "false" {
                 self.sink.report(.notActedUpon(key, at: span))
             } else {
-                let instead = UnactedKeys.instead[key].map { "\($0); " } ?? ""
+                let instead = UnsupportedKeys.instead[key].map { "\($0); " } ?? ""
                 self.sink.report(.notKept(key, at: span, help: "\(instead)delete it, or put 'enabled: false' into it"))
             }
         }
@@ -137,7 +137,7 @@ struct ConfigurationReader {
 
     private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
         root.section("security") { security, _ in
-            self.skip(UnactedKeys.security, &security)
+            self.skip(UnsupportedKeys.security, &security)
             site.allowsSpeakingForOthers = security.bool("speak_for_others")?.value ?? false
             site.requesterMayApprove = security.bool("requester_may_approve")?.value ?? false
             let kafka = site.inventory.kafka

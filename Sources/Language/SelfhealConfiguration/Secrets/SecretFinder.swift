@@ -5,7 +5,7 @@ import RunPlan
 
 /// Finds the passwords, tokens and keys in one value of the configuration.
 ///
-/// ``SecretWords`` masks whole values for display and may mask too much. This finds exact ranges, because the rest of
+/// ``SecretKeyNames`` masks whole values for display and may mask too much. This finds exact ranges, because the rest of
 /// the value, such as the host of a URL, is stored with the run.
 struct SecretFinder {
     private static let secretEndings = [

@@ -18,7 +18,7 @@ final class GateWatcher: RunObserver {
         var openGates = 0
         var doubts: Set<Lane> = []
         /// Acts that change the world, until they have ended.
-        var acts: [EffectID: Act] = [:]
+        var acts: [EffectID: Action] = [:]
         var refusal: String?
         /// Whether a `notify` step has delivered a notice since the last step that did any work.
         var hasNotified = false
@@ -26,7 +26,7 @@ final class GateWatcher: RunObserver {
     }
 
     private let base: any RunObserver
-    private let metrics: WatchMetrics
+    private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
     /// Hears that something is in doubt, which the run may still have a route for.
     private let doubted: @Sendable () -> Void
@@ -35,7 +35,7 @@ final class GateWatcher: RunObserver {
 
     init(
         base: any RunObserver,
-        metrics: WatchMetrics,
+        metrics: DaemonMetrics,
         changed: @escaping @Sendable (Bool) -> Void,
         doubted: @escaping @Sendable () -> Void,
         delivered: @escaping @Sendable (NoticeID, [Delivery]) -> Void

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -14,11 +14,11 @@ import Synchronization
 struct SharingProber: ProbeRunner {
     let base: any ProbeRunner
     let answers: SharedAnswers
-    let settings: WatchSettings
+    let settings: MonitorSettings
 
     var executor: (any TaskExecutor)? { self.base.executor }
 
-    func probe(_ order: ProbeOrder, in inventory: Inventory) async -> [ProbeReport] {
+    func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         await self.base.probe(order, in: inventory)
     }
 
@@ -37,7 +37,7 @@ struct SharingProber: ProbeRunner {
         else {
             return await self.base.look(at: target, by: name, in: inventory, within: time)
         }
-        var order = ProbeOrder(
+        var order = ProbeRequest(
             question: question,
             targets: question.asks(node) ? [target] : [],
             timeout: time ?? monitor.timeout ?? self.settings.timeout
@@ -79,10 +79,10 @@ final class SharedAnswers: Sendable {
     /// Answers that are kept; when there are more, all that came are forgotten.
     private static let limit = 10_000
 
-    private let entries: Mutex<[ProbeOrder: Entry]> = Mutex([:])
+    private let entries: Mutex<[ProbeRequest: Entry]> = Mutex([:])
 
     func answer(
-        to order: ProbeOrder,
+        to order: ProbeRequest,
         youngerThan lifetime: Duration,
         _ ask: () async -> [String: Fact]
     ) async -> [String: Fact] {
@@ -100,7 +100,7 @@ final class SharedAnswers: Sendable {
     }
 
     /// What somebody else was told or will be; nothing for who is to ask.
-    private func known(_ order: ProbeOrder, youngerThan lifetime: Duration) async -> [String: Fact]? {
+    private func known(_ order: ProbeRequest, youngerThan lifetime: Duration) async -> [String: Fact]? {
         await withCheckedContinuation { continuation in
             let facts: [String: Fact]?? = self.entries.withLock { entries in
                 switch entries[order] {

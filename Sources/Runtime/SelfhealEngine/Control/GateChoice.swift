@@ -9,7 +9,7 @@ struct GateChoice {
     let step: String?
     let digest: String?
 
-    func gate(in machine: RunMachine, of run: RunID) -> Result<Gate, OperatorDesk.Refusal> {
+    func gate(in machine: RunMachine, of run: RunID) -> Result<Gate, OperatorService.Refusal> {
         let gates = machine.openGates.map(\.gate)
         let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
         let problem: String
@@ -24,6 +24,6 @@ struct GateChoice {
         } else {
             problem = gates.isEmpty ? "does not wait for an approval" : "has several open gates; name one of \(names)"
         }
-        return .failure(OperatorDesk.Refusal(text: "run \(run) \(problem)"))
+        return .failure(OperatorService.Refusal(text: "run \(run) \(problem)"))
     }
 }

@@ -44,7 +44,7 @@ extension Engine {
     }
 }
 
-extension OperatorLine {
+extension OperatorClient {
     /// The log of the engine that runs, a line at a time.
     ///
     /// - Throws: ``EngineError`` when none runs, or when it ends.

@@ -43,12 +43,12 @@ package final class RunFollower: RunObserver {
     }
 
     /// The last that there is to say.
-    package func end(_ news: HandNews) {
+    package func end(_ news: RunProgress) {
         self.tell(news)
         self.news.finish()
     }
 
-    private func tell(_ news: HandNews) {
+    private func tell(_ news: RunProgress) {
         // What cannot be told in full would not be understood: the rest is left out, too.
         guard self.isHeard.load(ordering: .relaxed) else {
             return

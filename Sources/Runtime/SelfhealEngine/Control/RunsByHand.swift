@@ -11,7 +11,7 @@ import SelfhealConfiguration
 import Synchronization
 
 /// A run that a person asked for, on its way to whoever drives it.
-package struct HandedRun: Sendable {
+package struct ManualRun: Sendable {
     package let binding: RunBinding
     package let source: String
     package let isAnyway: Bool
@@ -21,24 +21,24 @@ package struct HandedRun: Sendable {
 
 /// Runs that people ask for while an engine watches.
 extension Engine {
-    func carryOut(_ order: HandOrder, for peer: ControlPeer) async -> ControlReply {
+    func carryOut(_ order: ManualRunOrder, for peer: ControlPeer) async -> ControlReply {
         let follower = RunFollower()
-        do throws(HandNews.Refusal) {
+        do throws(RunProgress.Refusal) {
             guard let watch = self.watch.withLock({ $0 }) else {
-                throw HandNews.Refusal(
+                throw RunProgress.Refusal(
                     .takesNone,
                     "the engine of this store drives runs of its own and takes no others"
                 )
             }
             let binding = try await self.bind(order, for: peer, watch)
-            let run = HandedRun(
+            let run = ManualRun(
                 binding: binding,
                 source: order.source,
                 isAnyway: order.isAnyway,
                 follower: follower
             )
             guard watch.carryOut(run) else {
-                throw HandNews.Refusal(.no, "the daemon is ending: try again when the next one runs")
+                throw RunProgress.Refusal(.no, "the daemon is ending: try again when the next one runs")
             }
         } catch {
             follower.end(.refused(error))
@@ -48,30 +48,30 @@ extension Engine {
 
     /// Holds an order against what this engine knows; what the client has checked is checked again, because a client can say anything.
     private func bind(
-        _ order: HandOrder,
+        _ order: ManualRunOrder,
         for peer: ControlPeer,
-        _ watch: AttachedWatch
-    ) async throws(HandNews.Refusal) -> RunBinding {
+        _ watch: AttachedDaemon
+    ) async throws(RunProgress.Refusal) -> RunBinding {
         let person: PersonName
         switch self.desk.speaker(peer.userName) {
-        case .failure(let refusal): throw HandNews.Refusal(.no, refusal.text)
+        case .failure(let refusal): throw RunProgress.Refusal(.no, refusal.text)
         case .success(let name): person = name
         }
         let configuration = self.configuration
-        let settled = SettledPlan(order.plan, by: configuration)
+        let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
-            throw HandNews.Refusal(.askedWrongly, Self.list(settled.diagnostics.map(\.message)))
+            throw RunProgress.Refusal(.askedWrongly, Self.list(settled.diagnostics.map(\.message)))
         }
         // A runbook can do whatever the engine's user can, which is more than to be listened to.
         guard peer.uid == geteuid() || peer.uid == 0 || watch.watches(settled.plan) else {
-            throw HandNews.Refusal(
+            throw RunProgress.Refusal(
                 .no,
                 "'\(order.plan.runbook)' is not watched, or not as it stands here, and only the user of the engine may start any other runbook",
                 help: "the configuration's 'watch: { runbooks: […] }' says what is watched"
             )
         }
         if let misfit = order.misfit {
-            throw HandNews.Refusal(.askedWrongly, misfit)
+            throw RunProgress.Refusal(.askedWrongly, misfit)
         }
         let binding = RunBinding(
             run: watch.nextRun(),
@@ -82,7 +82,7 @@ extension Engine {
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: order.secrets
         )
-        let fit = PlanFit(
+        let fit = Preflight(
             PlanPreview(of: binding),
             of: binding,
             people: configuration.people,
@@ -90,17 +90,17 @@ extension Engine {
         )
         let misfits = fit.misfits.filter { !$0.isWarning }
         guard misfits.isEmpty else {
-            throw HandNews.Refusal(.askedWrongly, Self.list(misfits.map(\.message)))
+            throw RunProgress.Refusal(.askedWrongly, Self.list(misfits.map(\.message)))
         }
         do {
             _ = try SecretReader.read(order.secrets ?? [:])
             if !order.isAnyway, let left = try await self.leftInDoubt(by: order.plan.runbook).first {
-                throw HandNews.Refusal(.askedWrongly, left.text, help: HandNews.Refusal.anyway)
+                throw RunProgress.Refusal(.askedWrongly, left.text, help: RunProgress.Refusal.anyway)
             }
-        } catch let refusal as HandNews.Refusal {
+        } catch let refusal as RunProgress.Refusal {
             throw refusal
         } catch {
-            throw HandNews.Refusal(.no, EngineError(describing: error).message)
+            throw RunProgress.Refusal(.no, EngineError(describing: error).message)
         }
         return binding
     }
@@ -110,11 +110,11 @@ extension Engine {
     }
 }
 
-extension HandNews.Refusal {
+extension RunProgress.Refusal {
     package static let anyway = "--anyway starts another all the same"
 }
 
-extension HandOrder {
+extension ManualRunOrder {
     /// What is wrong with its parameters, if something is.
     fileprivate var misfit: String? {
         for parameter in self.plan.parameters {

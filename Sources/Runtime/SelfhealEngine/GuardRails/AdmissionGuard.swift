@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
@@ -14,7 +14,7 @@ final class AdmissionGuard: Sendable {
     private let admission: Mutex<Admission>
     private let ledger: SharedLedger
     private let probes: AdmissionProbes
-    private let limits: @Sendable () -> TouchLimits
+    private let limits: @Sendable () -> BlastRadiusLimits
     private let freeze: @Sendable () async throws -> Freeze?
     private let blindness: (@Sendable () async -> String?)?
     private let clock: any WallClock
@@ -23,7 +23,7 @@ final class AdmissionGuard: Sendable {
         _ admission: Admission,
         ledger: SharedLedger,
         probes: AdmissionProbes,
-        limits: @escaping @Sendable () -> TouchLimits = { TouchLimits() },
+        limits: @escaping @Sendable () -> BlastRadiusLimits = { BlastRadiusLimits() },
         freeze: @escaping @Sendable () async throws -> Freeze? = { nil },
         blindness: (@Sendable () async -> String?)? = nil,
         clock: any WallClock = SystemWallClock()
@@ -38,7 +38,7 @@ final class AdmissionGuard: Sendable {
     }
 
     /// Lets `body` send the action, or reports it as not sent, with the reason.
-    func send(_ act: Act, by body: () async -> CommandReport) async -> CommandReport {
+    func send(_ act: Action, by body: () async -> CommandReport) async -> CommandReport {
         guard act.effectClass.changesTheWorld else {
             return await body()
         }
@@ -57,7 +57,7 @@ final class AdmissionGuard: Sendable {
     /// The probes and the first health checks can take seconds, so the freeze is read last.
     ///
     /// A freeze that cannot be read applies.
-    private func evidence(for act: Act) async -> Admission.Evidence {
+    private func evidence(for act: Action) async -> Admission.Evidence {
         let (checks, heedsBlindness) = self.admission.withLock {
             ($0.checks(for: act), $0.heedsBlindness(act.effectClass))
         }

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
 package import LiveProbes
+package import Monitoring
 import RunCore
 package import RunPlan
 import RunPorts
@@ -35,8 +35,8 @@ package struct AdmissionProbes: Sendable {
         return observations
     }
 
-    private func ask(_ question: ProbeOrder.Question, of nodes: [NodeName]) async -> [ProbeReport] {
-        let order = ProbeOrder(question: question, targets: nodes, timeout: self.timeout)
+    private func ask(_ question: ProbeRequest.Question, of nodes: [NodeName]) async -> [ProbeReport] {
+        let order = ProbeRequest(question: question, targets: nodes, timeout: self.timeout)
         return nodes.isEmpty ? [] : await self.runner.probe(order, in: self.inventory)
     }
 }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
+package import Monitoring
 import Notifications
 package import RunCore
 import RunExecutor
@@ -25,7 +25,7 @@ package enum WatchRequest: Hashable, Sendable, Codable {
 }
 
 /// What an engine that watches is asked and told.
-package struct AttachedWatch: Sendable {
+package struct AttachedDaemon: Sendable {
     /// Says why runbooks did or did not start; nothing for a runbook that is not watched.
     let explain: @Sendable (_ runbook: String?) async -> String?
     /// Says why a run must not begin although people agree, if it must not.
@@ -40,7 +40,7 @@ package struct AttachedWatch: Sendable {
     let watches: @Sendable (Plan) -> Bool
     let nextRun: @Sendable () -> RunID
     /// Takes a run that a person asked for; says whether it will see to it.
-    let carryOut: @Sendable (HandedRun) -> Bool
+    let carryOut: @Sendable (ManualRun) -> Bool
 
     package init(
         explain: @escaping @Sendable (_ runbook: String?) async -> String?,
@@ -50,7 +50,7 @@ package struct AttachedWatch: Sendable {
         settled: @escaping @Sendable (RunID) -> Void,
         watches: @escaping @Sendable (Plan) -> Bool,
         nextRun: @escaping @Sendable () -> RunID,
-        carryOut: @escaping @Sendable (HandedRun) -> Bool
+        carryOut: @escaping @Sendable (ManualRun) -> Bool
     ) {
         self.explain = explain
         self.admit = admit
@@ -64,12 +64,12 @@ package struct AttachedWatch: Sendable {
 }
 
 /// Answers those who freeze and unfreeze.
-struct FreezeDesk: Sendable {
+struct FreezeService: Sendable {
     /// The reason is repeated wherever something is held back; a longer one is cut, for a freeze must not be refused.
     private static let longestReason = 1_000
 
-    let keeper: FreezeKeeper
-    let desk: OperatorDesk
+    let keeper: FreezeStore
+    let desk: OperatorService
 
     /// - Returns: the answer; the person and what holds from now on are told to `changed` once they are durable.
     func answer(
@@ -194,12 +194,12 @@ extension Engine {
     private static let conditionsKey = "conditions"
 
     /// What an earlier watch knew of conditions; what cannot be read is begun anew.
-    package func conditions() async throws -> [String: ConditionMemory] {
+    package func conditions() async throws -> [String: ConditionSnapshot] {
         let text = try await self.store.setting(Self.conditionsKey) ?? ""
         return (try? JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))) ?? [:]
     }
 
-    package func setConditions(_ memory: [String: ConditionMemory]) async throws {
+    package func setConditions(_ memory: [String: ConditionSnapshot]) async throws {
         try await self.store.setSetting(Self.conditionsKey, to: JSONEncoding.encode(memory).text)
     }
 
@@ -228,10 +228,10 @@ extension Engine {
     /// Tells people something that is about no run.
     ///
     /// - Returns: the channels that did not reach every recipient, with their reasons.
-    package func announce(_ notice: WatchNotice, on channels: [String]) async -> [Delivery] {
+    package func announce(_ notice: MonitorNotice, on channels: [String]) async -> [Delivery] {
         let moment = self.clock.now
         return await self.messenger.announce(
-            ChannelMessenger.Announcement(
+            ChannelNotifier.Announcement(
                 id:
                     "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))-\(moment.milliseconds)",
                 runbook: notice.runbook ?? "watch",
@@ -245,7 +245,7 @@ extension Engine {
     }
 
     /// From now on, who asks why or for a run gets their answer there, and whoever freezes or unfreezes is heard at once.
-    package func attach(_ watch: AttachedWatch) {
+    package func attach(_ watch: AttachedDaemon) {
         self.watch.withLock { $0 = watch }
     }
 
@@ -259,7 +259,7 @@ extension Engine {
             }
             return .done(text)
         }
-        let desk = FreezeDesk(keeper: self.freezes, desk: self.desk)
+        let desk = FreezeService(keeper: self.freezes, desk: self.desk)
         return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
     }
 }

@@ -12,14 +12,14 @@ struct GuardedCommands: CommandRunner {
     let guardRails: AdmissionGuard
 
     func run(
-        _ act: Act,
+        _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport {
         await self.guardRails.send(act) { await self.base.run(act, on: node, onOutput: onOutput) }
     }
 
-    func inquire(_ act: Act, on node: Node?) async -> CommandReport {
+    func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         await self.base.inquire(act, on: node)
     }
 
@@ -33,12 +33,12 @@ struct GuardedRequests: RequestRunner {
     let base: any RequestRunner
     let guardRails: AdmissionGuard
 
-    func send(_ act: Act) async -> CommandReport {
+    func send(_ act: Action) async -> CommandReport {
         await self.guardRails.send(act) { await self.base.send(act) }
     }
 
     /// To find out what became of a request is to send it again, and may be to send it for the first time.
-    func inquire(_ act: Act) async -> CommandReport {
+    func inquire(_ act: Action) async -> CommandReport {
         guard act.repeating != .never else {
             return await self.base.inquire(act)
         }

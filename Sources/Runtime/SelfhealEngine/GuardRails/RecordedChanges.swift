@@ -1,14 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ClusterWatch
+import Monitoring
 import RunCore
 package import RunJournal
 import RunPlan
 package import RunVocabulary
 
 /// An act that may have changed the world, and when it began.
-typealias BegunChange = (act: Act, at: Instant)
+typealias BegunChange = (act: Action, at: Instant)
 
 extension RunBinding {
     /// The acts of a journal that may have changed the world, in the order in which they began.
@@ -17,7 +17,7 @@ extension RunBinding {
             return []
         }
         var machine = RunMachine(binding: self)
-        var decided: [EffectID: Act] = [:]
+        var decided: [EffectID: Action] = [:]
         var begun: [BegunChange] = []
         var unsent: Set<EffectID> = []
         for event in history {

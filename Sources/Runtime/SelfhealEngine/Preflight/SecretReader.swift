@@ -14,7 +14,7 @@ enum SecretReader {
     /// Every secret of the run.
     ///
     /// - Throws: ``EngineError`` that names each one that is not there, and where it was looked for.
-    static func read(_ references: [String: SecretReference]) throws(EngineError) -> SecretBook {
+    static func read(_ references: [String: SecretReference]) throws(EngineError) -> RunSecrets {
         var values: [String: Secret<String>] = [:]
         var missing: [String] = []
         for (name, reference) in references.sorted(by: { $0.key < $1.key }) {
@@ -26,7 +26,7 @@ enum SecretReader {
         guard missing.isEmpty else {
             throw EngineError("a secret that the run needs is not there: \(missing.joined(separator: "; "))")
         }
-        return SecretBook(values)
+        return RunSecrets(values)
     }
 
     private struct Problem: Error {

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
+package import Monitoring
 import RunCore
 package import RunJournal
 package import RunPlan
@@ -135,14 +135,14 @@ extension Engine {
     }
 
     /// Takes one step in forgetting old runs, as the configuration says; says which are gone, and whether there is more to do.
-    package func forgetSomeRuns() async throws -> ForgettingSlice {
+    package func forgetSomeRuns() async throws -> PruneResult {
         let retention = self.configuration.watch.retention
         guard retention.isAnything else {
-            return ForgettingSlice(isDone: true)
+            return PruneResult(isDone: true)
         }
         let now = self.clock.now.milliseconds
         return try await self.store.forgetSomeRuns(
-            ForgettingRule(
+            RetentionPolicy(
                 endedBefore: now - Retention.least.count,
                 olderThan: retention.age.map { now - $0.count },
                 keeping: retention.runs

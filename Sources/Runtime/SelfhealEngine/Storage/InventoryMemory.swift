@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import ClusterWatch
+package import Monitoring
 import RunJournal
 import RunPlan
 import RunVocabulary

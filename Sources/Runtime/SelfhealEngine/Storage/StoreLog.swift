@@ -10,7 +10,7 @@ package import RunVocabulary
 /// Keeps events in the store.
 package struct StoreLog: RunLog {
     /// A run that is written down with its first events.
-    package struct Founding: Sendable {
+    package struct NewRun: Sendable {
         let row: RunRow
         let alert: Int64?
         let settings: [StoreSetting]
@@ -30,9 +30,9 @@ package struct StoreLog: RunLog {
     }
 
     private let store: RunStore
-    private let founding: Founding?
+    private let founding: NewRun?
 
-    package init(store: RunStore, founding: Founding? = nil) {
+    package init(store: RunStore, founding: NewRun? = nil) {
         self.store = store
         self.founding = founding
     }

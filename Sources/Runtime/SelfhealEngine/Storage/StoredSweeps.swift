@@ -6,7 +6,7 @@ package import RunJournal
 package import RunVocabulary
 
 /// What the store knows of runs, for those who sweep.
-package struct StoredSweeps: SweepBook {
+package struct StoredSweeps: SweepRecords {
     private let store: RunStore
 
     package init(store: RunStore) {

@@ -48,7 +48,7 @@ struct LocalReceipts: Sendable {
     func run(
         _ command: ReceiptCommand,
         in incarnation: StoreIncarnation,
-        _ patience: ReceiptCommandRunner.Patience,
+        _ patience: ReceiptCommandRunner.RetrySettings,
         onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
     ) async -> ReceiptReport? {
         let arrival = ThisMachine.now
@@ -99,7 +99,7 @@ struct LocalReceipts: Sendable {
     private func carryOut(
         _ order: LocalSupervisor.Order,
         _ receipt: LocalReceipt,
-        _ patience: ReceiptCommandRunner.Patience,
+        _ patience: ReceiptCommandRunner.RetrySettings,
         _ onOutput: @escaping @Sendable (ReceiptAnswerParser.Stream, [UInt8]) -> Void
     ) async -> (LocalSupervisor.News, printed: [ReceiptOutput]) {
         let number = self.supervisor.nextNumber()

@@ -60,7 +60,7 @@ package final class LocalSupervisor: Sendable {
     }
 
     /// Held by the source as well, which may outlive us.
-    private final class Desk: Sendable {
+    private final class SharedState: Sendable {
         let waiting: Mutex<[UInt32: Waiter]> = Mutex([:])
 
         func resume(_ number: UInt32, _ news: News) {
@@ -75,7 +75,7 @@ package final class LocalSupervisor: Sendable {
         }
     }
 
-    private let desk = Desk()
+    private let desk = SharedState()
     /// One order is written at a time; it is short, and the supervisor does nothing but read.
     private let link: Mutex<Link?> = Mutex(nil)
     private let last = Atomic<UInt32>(0)
@@ -247,7 +247,7 @@ package final class LocalSupervisor: Sendable {
     }
 
     /// - Returns: whether there will be more.
-    private static func read(from socket: Int32, _ desk: Desk) -> Bool {
+    private static func read(from socket: Int32, _ desk: SharedState) -> Bool {
         let size = MemoryLayout<supervisor_news>.stride
         var all = [supervisor_news](repeating: supervisor_news(), count: 64)
         // All that is there, which is no more than was ordered: of a hang-up Dispatch may tell only once, also where news lies before it.

@@ -78,7 +78,7 @@ extension KafkaConnection {
 
     private mutating func converse(_ kind: DigestKind, _ login: KafkaLogin) async throws(KafkaProblem) {
         let nonce = (0..<3).map { _ in String(UInt64.random(in: 0...(.max)), radix: 36) }.joined()
-        var dialogue = ScramDialogue(
+        var dialogue = ScramExchange(
             kind,
             user: login.user,
             password: login.password,
@@ -87,13 +87,13 @@ extension KafkaConnection {
         )
         let challenge = try await self.prove(dialogue.beginning)
         let proof: [UInt8]
-        do throws(ScramDialogue.Mistake) {
+        do throws(ScramExchange.ParseError) {
             proof = try dialogue.proof(for: challenge)
         } catch {
             throw self.problem(.login(error.message), Self.action)
         }
         let end = try await self.prove(proof)
-        do throws(ScramDialogue.Mistake) {
+        do throws(ScramExchange.ParseError) {
             try dialogue.check(end)
         } catch {
             throw self.problem(.login(error.message), Self.action)

@@ -1,0 +1,197 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CommandReceipts
+package import Doctor
+package import RunPlan
+package import RunVocabulary
+package import SSHClient
+import SystemIO
+
+/// Asks the hosts of an inventory how they are, many at once, and waits for none longer than it may take.
+package struct HostInspector: Sendable {
+    /// As many as `sshd` on one machine and our own descriptors bear easily.
+    private static let atOnce = 64
+    /// For one host, resolving its name and connecting included.
+    private static let each = Milliseconds.seconds(15)
+    private static let connecting = Duration.seconds(7)
+    /// A login that prints a novel is no reason to keep it.
+    private static let outputLimit = 64 << 10
+
+    private let client: SSHClient
+    /// For all of them together.
+    private let limit: Milliseconds
+    private let clock = SystemWallClock()
+
+    package init(client: SSHClient, limit: Milliseconds) {
+        self.client = client
+        self.limit = limit
+    }
+
+    /// `family` names the folder below the receipts' one that the store's engine uses, if it has run before.
+    package func visit(_ nodes: [Node], family: String?) async -> [HostFacts] {
+        let start = self.clock.now
+        return await withTaskGroup(of: (Int, HostFacts).self) { group in
+            var facts: [HostFacts?] = nodes.map { _ in nil }
+            for (index, node) in nodes.enumerated() {
+                if index >= Self.atOnce, let (done, fact) = await group.next() {
+                    facts[done] = fact
+                }
+                group.addTask { (index, await self.visit(node, family: family, since: start)) }
+            }
+            for await (done, fact) in group {
+                facts[done] = fact
+            }
+            return facts.compactMap { $0 }
+        }
+    }
+
+    private func visit(_ node: Node, family: String?, since start: Instant) async -> HostFacts {
+        guard node.ssh != nil else {
+            return HostFacts(node: node.name.text, visit: .noAccess)
+        }
+        let left = Milliseconds(self.limit.count - self.clock.now.elapsed(since: start).count)
+        guard left > .zero else {
+            return HostFacts(node: node.name.text, visit: .notAsked(self.limit))
+        }
+        let time = min(left, Self.each)
+        let begun = self.clock.now
+        // Service commands run as the login user even where everything else runs behind sudo.
+        let hasBecome = node.ssh?.become != nil
+        let login = await self.ask(
+            node.becoming(BecomeChoice.none),
+            family: family,
+            readsData: !hasBecome,
+            within: time
+        )
+        guard hasBecome, case .answered(let answer) = login else {
+            return HostFacts(node: node.name.text, visit: login)
+        }
+        let rest = Milliseconds(max(time.count - self.clock.now.elapsed(since: begun).count, 1))
+        let other = await self.ask(node, family: family, readsData: true, within: rest)
+        guard case .answered(var otherAnswer) = other else {
+            return HostFacts(node: node.name.text, visit: other)
+        }
+        otherAnswer.shell = answer.shell
+        let visits = [HostFacts.Visit.answered(otherAnswer), login].map { HostFacts(node: node.name.text, visit: $0) }
+        return visits.first { HostFinding($0).grade == .wrong } ?? visits[0]
+    }
+
+    /// Examines the host as the node's `become` user; with `readsData`, that user must be able to read ZooKeeper's data.
+    private func ask(
+        _ node: Node,
+        family: String?,
+        readsData: Bool,
+        within time: Milliseconds
+    ) async -> HostFacts.Visit {
+        let host: SSHHost
+        do throws(SSHHosts.Problem) {
+            host = try SSHHosts().host(of: node)
+        } catch {
+            return .stopped(at: .name, passed: [], says: error.message)
+        }
+        let place: ReceiptCommandRunner.Place
+        do {
+            place = try ReceiptCommandRunner.Place(of: node, family: family, through: self.client)
+        } catch {
+            return .stopped(at: .receipts, passed: [], says: error.message)
+        }
+        let directories = [node.dataFolder, node.logFolder].compactMap { $0 }.flatMap { [$0, "\($0)/version-2"] }
+        let question = HostInspection(
+            store: place.store,
+            nonce: Nonce.fresh(),
+            directories: readsData ? directories : []
+        )
+        var reached = host
+        reached.connectTimeout = min(Self.connecting, time.duration)
+        let before = self.clock.now
+        do throws(SSHError) {
+            let result = try await self.client.run(
+                question.script.commandLine,
+                on: reached,
+                standardInput: question.script.standardInput,
+                timeout: time.duration,
+                outputLimit: Self.outputLimit
+            )
+            return self.read(result, question, before, at: place, as: node.ssh?.become?.user)
+        } catch {
+            return .stopped(
+                at: error.code.check,
+                passed: error.code.passed(throughJump: !host.jumps.isEmpty),
+                says: error.message
+            )
+        }
+    }
+
+    private func read(
+        _ result: SSHCommandResult,
+        _ question: HostInspection,
+        _ before: Instant,
+        at place: ReceiptCommandRunner.Place,
+        as user: String?
+    ) -> HostFacts.Visit {
+        let after = self.clock.now
+        guard let portrait = question.answer(result.standardOutput) else {
+            let failure = LoginFailure(
+                status: result.exitStatus,
+                output: result.standardOutput,
+                errors: result.standardError
+            )
+            let says = failure.refusalToBecome(at: place) ?? failure.description
+            return .stopped(at: .shell, passed: HostCheck.shell.earlier, says: says)
+        }
+        // The host read its clock between the two, and shows whole seconds.
+        let middle = Double(before.milliseconds + after.milliseconds) / 2_000
+        var answer = HostAnswer(
+            shell: portrait.shell,
+            refusal: portrait.refusal.map { HostRefusal($0.check, $0.description) },
+            folder: portrait.folder,
+            nearest: portrait.nearest,
+            isWritable: portrait.isWritable,
+            freeKibibytes: portrait.freeKibibytes,
+            secondsAhead: portrait.secondsSinceEpoch.map { Double($0) + 0.5 - middle },
+            secondsUnsure: 0.5 + Double(after.elapsed(since: before).count) / 2_000,
+            took: after.elapsed(since: before)
+        )
+        answer.user = user
+        answer.unreadableDirectory = portrait.unreadableDirectory
+        return .answered(answer)
+    }
+}
+
+extension ReceiptRefusal {
+    fileprivate var check: HostCheck {
+        switch self {
+        case .unsupportedShell: .shell
+        case .unsupportedHost: .needs
+        case .olderTerm, .budgetSpent, .sealed, .anotherStore, .storeUnwritable, .noWorkingDirectory, .notLaunched:
+            .receipts
+        }
+    }
+}
+
+extension SSHError.Code {
+    /// How far we had come when it happened.
+    fileprivate var check: HostCheck {
+        switch self {
+        case .invalidHost, .nameNotFound, .timedOut(.resolve): .name
+        case .unreachable, .connectionRefused, .overloaded, .cancelled, .shutDown: .tcp
+        case .timedOut(.queue), .timedOut(.connect): .tcp
+        case .unknownHostKey, .changedHostKey, .hostKeyTypeNotPinned, .revokedHostKey, .knownHostsUnusable: .key
+        case .handshakeFailed, .timedOut(.handshake): .key
+        case .authenticationRefused, .keyFileUnreadable, .agentUnavailable, .timedOut(.authenticate): .login
+        case .invalidCommand, .connectionLost, .channelRefused, .timedOut(.open), .timedOut(.command): .shell
+        }
+    }
+    /// What was seen to be fine on the way there.
+    ///
+    /// What is wrong with keys on our side is found when the name is known, and before anything is sent; behind a jump host the name is the
+    /// jump host's affair.
+    fileprivate func passed(throughJump: Bool) -> [HostCheck] {
+        switch self {
+        case .unknownHostKey: []
+        case .knownHostsUnusable, .keyFileUnreadable, .agentUnavailable: throughJump ? [] : [.name]
+        default: self.check.earlier
+        }
+    }
+}

@@ -1,0 +1,68 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// What the scenario has probes told where the world has no physics.
+extension SimulatedCluster {
+    /// The latest answer whose time has come; `node` is nothing when the engine itself is asked.
+    func answer(of node: NodeName?, to question: ProbeRequest.Question) -> Scenario.Answer? {
+        let elapsed = self.now.elapsed(since: Instant(milliseconds: 0))
+        return self.answers.last { answer in
+            answer.from <= elapsed && answer.question.fits(question)
+                && (answer.nodes.isEmpty || node.map(answer.nodes.contains) ?? false)
+                && self.meets(answer.conditions, node)
+        }
+    }
+
+    /// The process of the node that an HTTP probe connects to; `nil` for other probes and other servers.
+    private func httpServer(asked question: ProbeRequest.Question, about target: NodeName?) -> SimulatedProcess? {
+        guard case .http = question else {
+            return nil
+        }
+        let candidates = target.map { self.inventory[$0].map { [$0] } ?? [] } ?? self.inventory.nodes
+        return candidates.first { question.isHTTP(to: $0) }.flatMap { self.place(of: $0.name) }.map(self.process)
+    }
+
+    /// The facts of a probe that only the scenario can answer.
+    package func scriptedFacts(of node: NodeName?, asking question: ProbeRequest.Question) -> [String: Fact] {
+        let given = self.answer(of: node, to: question)
+        let server = self.httpServer(asked: question, about: node)
+        if let server, server.isCut || server.isFrozen {
+            return SimulatedProcess.silence
+        }
+        // An answer for a node that is down stands for another process on its host.
+        if let server, server.phase != .up, given?.conditions.contains(.down) != true {
+            return ProbeRequest.Question.refusedFacts
+        }
+        guard let answer = given else {
+            let problem = "the scenario does not give this probe's result; add it under 'answers'"
+            return ["problem": .string(problem)].merging(server == nil ? [:] : ["answered": .bool(true)]) { $1 }
+        }
+        guard !answer.isSilent else {
+            return SimulatedProcess.silence
+        }
+        let heard: [String: Fact] = [
+            "answered": .bool(true), "problem": .string(""), "latency": .span(Milliseconds(5)),
+        ]
+        return heard.merging(answer.facts) { $1 }
+    }
+}
+
+extension Scenario.Answer.Question {
+    fileprivate func fits(_ question: ProbeRequest.Question) -> Bool {
+        switch (self, question) {
+        case (.ssh(let words), .ssh(let command)): Self.isBeginning(words, of: command)
+        case (.http(let place), .http(let url, _, let path)): Self.isPlace(place, of: url ?? path)
+        case (.kafka, .kafka): true
+        case (.tls(let place), .tls(let question)): place == question.place
+        case (.prometheus(let query), .prometheus(let question)): query == question.query
+        case (.dns(let name), .dns(let question)): name == question.name
+        case (.jmx(let place), .jmx(let question)): place == question.place
+        case (.kubernetes(let place), .kubernetes(let question)): place == question.place
+        default: false
+        }
+    }
+}

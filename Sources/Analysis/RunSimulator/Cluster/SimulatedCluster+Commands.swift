@@ -1,0 +1,237 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+import RunPlan
+package import RunVocabulary
+import RunbookSource
+
+extension SimulatedCluster {
+    /// How a command will go, decided when it is sent.
+    package struct CommandBehavior: Hashable, Sendable {
+        /// Nothing when it does not end by itself.
+        package var length: Milliseconds?
+        package var report: CommandReport
+        /// Whether it brings about what it is for, at its end.
+        package var happens: Bool
+        /// The fields of the result that have default values, because the scenario does not give them.
+        var assumedFields: Set<String> = []
+    }
+
+    /// How long we try to reach a host.
+    private static let connectLimit = Milliseconds.seconds(10)
+
+    /// Sends a command to its host.
+    package mutating func send(_ act: Action) -> CommandBehavior {
+        let command = self.generator.length(in: self.durations.command)
+        if case .request(let request) = act.command {
+            return self.answer(request, of: act, after: command)
+        }
+        let place = act.target.flatMap { self.place(of: $0) }
+        if let target = act.target, place.map({ self.process(at: $0).isCut }) ?? true {
+            let limit = min(Self.connectLimit, act.timeout)
+            let report = CommandReport(.notSent(reason: "no connection to \(target) within \(limit)"))
+            return CommandBehavior(length: limit, report: report, happens: false)
+        }
+        let site = CommandSite(step: act.step.stepName, target: act.target)
+        let verb = self.verb(of: act)
+        let mishap = self.takeMishap(at: site, verb: verb) { _ in true }
+        switch mishap?.kind {
+        case .fails(let status, let says):
+            let stdout = mishap?.stdout ?? ""
+            let report = CommandReport(.exited(status: status), standardOutput: stdout, standardError: says)
+            return CommandBehavior(length: command, report: report, happens: false)
+        case .hangs: return CommandBehavior(length: nil, report: CommandReport(.timedOut), happens: false)
+        case .doubtful:
+            let reason = act.target.map { "the connection to \($0) broke" } ?? "the command's result was lost"
+            return CommandBehavior(length: command, report: CommandReport(.inDoubt(reason: reason)), happens: true)
+        case .succeeds(let says):
+            var performance = self.perform(act, at: place, command: command)
+            let stdout = mishap?.stdout ?? ""
+            performance.report = CommandReport(.exited(status: 0), standardOutput: stdout, standardError: says)
+            return performance
+        case nil:
+            var performance = self.perform(act, at: place, command: command)
+            performance.assumedFields = verb == nil ? ["stdout", "stderr", "exit_status"] : ["stdout", "stderr"]
+            return performance
+        }
+    }
+
+    /// The result that `commands` gives to the ssh probe of a step; `nil` if it gives none.
+    mutating func takeProbeOutput(at site: CommandSite) -> [String: Fact]? {
+        guard let mishap = self.takeMishap(at: site, verb: nil, where: { $0.step != nil && $0.exit != nil }),
+            let exit = mishap.exit
+        else {
+            return nil
+        }
+        return [
+            "answered": .bool(true), "problem": .string(""), "latency": .span(Milliseconds(5)),
+            "exit_status": .int(Int64(exit.status)), "stdout": .string(mishap.stdout), "stderr": .string(exit.stderr),
+        ]
+    }
+
+    /// A request is answered as the scenario's answers say, else as one hopes.
+    private func answer(_ request: Action.Request, of act: Action, after length: Milliseconds) -> CommandBehavior {
+        let question = ProbeRequest.Question.http(url: request.url, port: nil, path: "")
+        let answer = self.answer(of: nil, to: question)
+        guard !(answer?.isSilent ?? false) else {
+            let matters = act.effectClass.changesTheWorld && act.repeating != .safe
+            let ending: CommandReport.Ending =
+                matters ? .inDoubt(reason: "no answer came from \(request.url)") : .timedOut
+            return CommandBehavior(length: act.timeout, report: CommandReport(ending), happens: false)
+        }
+        var status = request.expected.first?.lowerBound ?? 200
+        var body = ""
+        if case .int(let given) = answer?.facts["status"] {
+            status = Int(given)
+        }
+        if case .string(let given) = answer?.facts["body"] {
+            body = given
+        }
+        let report = CommandReport(.exited(status: status), standardOutput: body)
+        let assumed: Set<String> = answer == nil ? ["status", "body", "json"] : []
+        return CommandBehavior(
+            length: length,
+            report: report,
+            happens: act.isDone(with: status),
+            assumedFields: assumed
+        )
+    }
+
+    private mutating func perform(_ act: Action, at place: Place?, command: Milliseconds) -> CommandBehavior {
+        guard let place else {
+            return CommandBehavior(length: command, report: CommandReport(.exited(status: 0)), happens: true)
+        }
+        var length = command
+        var status = 0
+        let verb = self.verb(of: act) ?? act.effectClass.verb
+        switch verb {
+        case .stop, .restart:
+            length = length + self.stopLength(of: place, isBeside: act.isBesideTheNode(in: self.inventory))
+            self.record([], self.writesStopped(by: act).map { [$0] } ?? [])
+        case .status: status = self.process(at: place).phase == .down ? 3 : 0
+        case .start, nil: break
+        }
+        return CommandBehavior(length: length, report: CommandReport(.exited(status: status)), happens: true)
+    }
+
+    /// The harm of taking a broker down without a quorum: it stays in every ISR, so its partitions cannot acknowledge writes.
+    func writesStopped(by act: Action) -> String? {
+        let verb = self.verb(of: act) ?? act.effectClass.verb
+        guard verb == .restart || verb == .stop && self.usesKRaft, let missing = self.missingQuorum,
+            case .broker(let index) = act.target.flatMap({ self.place(of: $0) }),
+            self.group.brokers[index].process.isLively, self.group.brokers[index].isListed,
+            !act.isBesideTheNode(in: self.inventory)
+        else {
+            return nil
+        }
+        let (name, count) = (self.group.brokers[index].name, self.group.partitionsInSync(on: index))
+        return count == 0 ? nil : "writes to \(count.counted("partition")) fail: \(name) is taken down while \(missing)"
+    }
+
+    private mutating func stopLength(of place: Place, isBeside: Bool) -> Milliseconds {
+        guard self.process(at: place).phase != .down else {
+            return .zero
+        }
+        switch place {
+        case .member: return self.generator.length(in: self.durations.stopMember)
+        case .broker:
+            let hangs = !isBeside && self.process(at: place).phase == .up && self.missingQuorum != nil
+            return self.generator.length(in: hangs ? self.durations.stopBrokerWithoutQuorum : self.durations.stopBroker)
+        case .host: return .zero
+        }
+    }
+
+    /// Lets a command that came to its end have its effect.
+    package mutating func complete(_ act: Action) {
+        self.applyScript(of: act)
+        guard let place = act.target.flatMap({ self.place(of: $0) }), !act.isBesideTheNode(in: self.inventory) else {
+            return
+        }
+        switch self.verb(of: act) ?? act.effectClass.verb {
+        case .start: self.start(place)
+        case .stop: self.stop(place)
+        case .restart:
+            self.stop(place)
+            self.start(place)
+        case .status, nil:
+            if act.effectClass == .wipes {
+                let (hadZnodes, lost) = (self.ensemble.holdsItsZnodes, self.group.lost)
+                let hadLog = !self.controllers.hasLostLog
+                self.wipe(place)
+                if hadLog, self.controllers.hasLostLog {
+                    self.record([], ["no copy is left of the controllers' log"])
+                }
+                if hadZnodes, !self.ensemble.holdsItsZnodes {
+                    self.record([], [Ensemble.loss])
+                }
+                if self.group.lost > lost {
+                    self.record([], ["no copy is left of \(self.group.lost) partitions"])
+                }
+            }
+        }
+        self.settle()
+    }
+
+    /// Which verb of a service the command is, as the inventory spells it.
+    private func verb(of act: Action) -> ServiceVerb? {
+        act.services(in: self.inventory).first?.verb
+    }
+
+    /// Counts an attempt, and returns the first entry of `commands` that applies to it.
+    private mutating func takeMishap(
+        at site: CommandSite,
+        verb: ServiceVerb?,
+        where isEligible: (Scenario.CommandOverride) -> Bool
+    ) -> Scenario.CommandOverride? {
+        guard !self.mishaps.isEmpty else {
+            return nil
+        }
+        self.attempts[site, default: 0] += 1
+        for (index, mishap) in self.mishaps.enumerated() where mishap.times != 0 && isEligible(mishap) {
+            let isTarget = mishap.nodes.isEmpty || mishap.nodes.contains { $0 == site.target }
+            let isVerb = mishap.verb == verb?.rawValue || mishap.verb == Scenario.CommandOverride.anyVerb
+            let isStep = mishap.step.map { site.step == StepName($0.value) } ?? true
+            let isAttempt = mishap.attempt == nil || mishap.attempt == self.attempts[site]
+            guard isTarget, isVerb, isStep, isAttempt, self.meets(mishap.conditions, site.target),
+                self.generator.happens(mishap.chance)
+            else {
+                continue
+            }
+            self.mishaps[index].times = mishap.times.map { $0 - 1 }
+            return mishap
+        }
+        return nil
+    }
+}
+
+/// A step and the target of its command; the target is `nil` for a local command.
+struct CommandSite: Hashable, Sendable {
+    let step: StepName
+    let target: NodeName?
+}
+
+extension Scenario.CommandOverride {
+    package static let anyVerb = "any"
+
+    /// The command's exit status and standard error; `nil` if it hangs or is in doubt.
+    var exit: (status: Int, stderr: String)? {
+        switch self.kind {
+        case .succeeds(let says): (0, says)
+        case .fails(let status, let says): (status, says)
+        case .hangs, .doubtful: nil
+        }
+    }
+}
+
+extension EffectClass {
+    /// The verb of a service that a command of this class amounts to.
+    fileprivate var verb: ServiceVerb? {
+        switch self {
+        case .starts: .start
+        case .stops: .stop
+        case .restarts: .restart
+        case .reads, .wipes, .movesData, .promotes, .fences, .changes: nil
+        }
+    }
+}

@@ -1,0 +1,183 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// What a probe would see, by the field names of ``ResultTypes``; what it could not see is left out.
+///
+/// A refused connection is a definite answer. Silence is none: only `problem` says what kept the probe from knowing.
+extension SimulatedCluster {
+    /// Nothing is heard from the node, so that the probe ends by its timeout.
+    package func isSilent(_ node: NodeName, to question: ProbeRequest.Question) -> Bool {
+        guard let place = self.place(of: node) else {
+            return false
+        }
+        let process = self.process(at: place)
+        let isStill =
+            switch question {
+            case .tcp, .ssh: process.isCut
+            case .zookeeper, .kafka, .http, .tls, .prometheus, .dns, .jmx, .kubernetes:
+                process.isCut || process.isFrozen
+            }
+        if case .kafka(let asked) = question, self.stalls(at: place, asked) {
+            return true
+        }
+        return isStill || self.answer(of: node, to: question)?.isSilent ?? false
+    }
+
+    package func facts(of node: NodeName, asking question: ProbeRequest.Question) -> [String: Fact] {
+        let declared = self.cluster.attributes[node]?.ports == nil ? nil : self.inventory[node]
+        return declared.flatMap { question.missingPortFacts(on: $0) } ?? self.reply(of: node, to: question)
+    }
+
+    private func reply(of node: NodeName, to question: ProbeRequest.Question) -> [String: Fact] {
+        guard let place = self.place(of: node) else {
+            return ["problem": .string("the scenario has no node '\(node)'")]
+        }
+        let process = self.process(at: place)
+        switch (question, place) {
+        case (.tcp(let port), _):
+            let voter = port == "controller" || port == "9093" ? self.controllers.voter(at: place) : nil
+            return process.portFacts(isOpen: voter?.isRunning ?? (process.phase == .up))
+        case (.zookeeper(let ask), .member(let index)): return self.zookeeperFacts(index, ask)
+        case (.kafka(let ask), _): return self.kafkaFacts(at: place, ask) ?? process.foreignFacts
+        case (.zookeeper, .broker), (.zookeeper, .host): return process.foreignFacts
+        case (.http, _), (.ssh, _), (.tls, _), (.prometheus, _), (.dns, _), (.jmx, _), (.kubernetes, _):
+            return self.isSilent(node, to: question)
+                ? SimulatedProcess.silence : self.scriptedFacts(of: node, asking: question)
+        }
+    }
+
+    /// The facts of a node as its monitor would find them out.
+    package func observedFacts(of node: NodeName) -> [String: Fact] {
+        guard let monitors = self.inventory[node]?.allMonitors else {
+            return ["problem": .string("the scenario has no node '\(node)'")]
+        }
+        guard !monitors.isEmpty else {
+            return ["problem": .string("\(node) has no monitor in the inventory")]
+        }
+        let reports = monitors.map { monitor in
+            var facts = self.reply(of: node, to: monitor.probe.simulatedQuestion)
+            facts["serving"] = facts["serving"] ?? facts["open"]
+            return (monitor: monitor, facts: facts)
+        }
+        // The health model decides `health`, over several probes.
+        return NodeMonitor.merged(reports).filter {
+            $0.key != "health" && ResultTypes.observedFieldNames.contains($0.key)
+        }
+    }
+
+    /// Whether all monitors of a node end by their timeout.
+    ///
+    /// The scenario's answers do not apply to monitors.
+    package func areMonitorsSilent(of node: NodeName) -> Bool {
+        guard let process = self.place(of: node).map({ self.process(at: $0) }) else {
+            return false
+        }
+        let asksPort = { self.inventory[node]?.allMonitors.contains { $0.probe.method == "socket" } ?? true }
+        return process.isCut || process.isFrozen && !asksPort()
+    }
+
+    // MARK: ZooKeeper
+
+    private func zookeeperFacts(_ index: Int, _ asked: [ZooKeeperProbeSpec]) -> [String: Fact] {
+        let ask = asked.isEmpty ? [.srvr] : asked
+        let member = self.ensemble.members[index]
+        guard !member.process.isCut else {
+            return SimulatedProcess.silence
+        }
+        var facts: [String: Fact] = ["problem": .string("")]
+        if ask.contains(.diskEpoch) {
+            self.addDisk(of: member, to: &facts)
+        }
+        guard ask.contains(where: { $0 != .diskEpoch }) else {
+            return facts
+        }
+        guard !member.process.isFrozen else {
+            facts["problem"] = .string("the client port took the connection and said nothing")
+            return facts
+        }
+        guard member.process.phase == .up else {
+            facts["answered"] = .bool(false)
+            facts["serving"] = .bool(false)
+            facts["mode"] = .string("")
+            return facts
+        }
+        let isServing = self.ensemble.isServing(index)
+        facts["answered"] = .bool(true)
+        facts["serving"] = .bool(isServing)
+        facts["mode"] = .string(isServing ? member.mode : "")
+        facts["latency"] = .span(Milliseconds(1))
+        guard isServing, let tree = member.tree else {
+            return facts
+        }
+        facts["version"] = .string("3.8.4")
+        facts["zxid"] = .int(tree.zxid)
+        facts["epoch"] = .int(tree.epoch)
+        facts["node_count"] = .int(Int64(self.ensemble.znodeCount(of: tree)))
+        if ask.contains(.clusterID) {
+            facts["cluster_id"] = .string(tree.history == Ensemble.Tree.original ? self.cluster.id : "")
+        }
+        if ask.contains(.mntr), member.role == .leading {
+            let voters = self.ensemble.members.filter(\.isVoter)
+            facts["synced_followers"] = .int(Int64(voters.count { $0.role == .following }))
+            facts["quorum_size"] = .int(Int64(voters.count))
+        }
+        return facts
+    }
+
+    private func addDisk(of member: Ensemble.Member, to facts: inout [String: Fact]) {
+        facts["data"] = .string(member.tree == nil ? "lost" : "intact")
+        if let tree = member.tree {
+            facts["epoch"] = .int(tree.epoch)
+            facts["zxid"] = .int(tree.zxid)
+        }
+    }
+}
+
+extension ProbeSpecification {
+    /// The question of one of the monitors that a scenario's nodes have.
+    fileprivate var simulatedQuestion: ProbeRequest.Question {
+        switch self {
+        case .tcp(let port): .tcp(port: port)
+        case .zookeeper(let ask): .zookeeper(ask)
+        case .kafka(let ask): .kafka(ask)
+        case .http, .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes:
+            preconditionFailure("a scenario's nodes have no \(self.method) monitor")
+        }
+    }
+}
+
+extension SimulatedProcess {
+    static let silence: [String: Fact] = ["problem": .string("timed out")]
+
+    /// The result of asking it in a protocol that it does not speak.
+    fileprivate var foreignFacts: [String: Fact] {
+        self.isCut ? Self.silence : ["problem": .string("it speaks another protocol")]
+    }
+
+    /// What connecting to its port shows; a frozen process's connections are taken by its host.
+    fileprivate func portFacts(isOpen: Bool) -> [String: Fact] {
+        guard !self.isCut else {
+            return Self.silence
+        }
+        var facts: [String: Fact] = ["open": .bool(isOpen), "answered": .bool(isOpen), "problem": .string("")]
+        if isOpen {
+            facts["latency"] = .span(Milliseconds(1))
+        }
+        return facts
+    }
+}
+
+extension Ensemble.Member {
+    fileprivate var mode: String {
+        switch (self.role, self.isVoter) {
+        case (.leading, _): "leader"
+        case (.following, true): "follower"
+        case (.following, false): "observer"
+        case (.looking, _): ""
+        }
+    }
+}

@@ -1,0 +1,218 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+import RunbookSource
+
+/// The simulator's world without its clock: what it would do by itself sooner or later happens when it is told to.
+///
+/// A way that the verifier found is an order of events, and is played here in that order. What the physics have not planned cannot be ordered.
+package struct SteppedCluster: Sendable {
+    package enum Cue: Hashable, Sendable {
+        case hasStarted(NodeName)
+        /// The winner is named where any might have the newest data.
+        case election(winner: NodeName?)
+        case joins(NodeName)
+        case catchesUp(NodeName)
+        case sessionExpires(NodeName)
+        case getsRoom(NodeName)
+    }
+
+    private var world: SimulatedCluster
+    private var planned: [SimulatedCluster.Change] = []
+    /// Whether data was lost or forked.
+    package private(set) var isHarmed = false
+
+    /// Takes a beginning for each node, in the order of the inventory.
+    package init(
+        _ inventory: Inventory,
+        _ beginnings: [NodeInitialState],
+        minInSyncReplicas: Int,
+        plantedDefects: Set<ProbeDefect>
+    ) {
+        var scenario = Scenario(name: "directed", span: .wholeFile(""))
+        scenario.cluster.id = inventory.clusterID
+        scenario.cluster.minInSyncReplicas = minInSyncReplicas
+        scenario.cluster.plantedDefects = plantedDefects
+        // The cue says when a broker tries to register for the last time.
+        scenario.durations.registration = .zero
+        for (node, beginning) in zip(inventory.nodes, beginnings) {
+            scenario.cluster.add(node, beginning)
+        }
+        // One partition begins at each broker.
+        let sites = Dictionary(grouping: scenario.cluster.brokers, by: \.datacenter)
+        scenario.cluster.partitions = sites.values.map(\.count).max() ?? 0
+        let cut = zip(inventory.nodes, beginnings).filter { $1 == .cut }.map(\.0.name)
+        self.world = SimulatedCluster(scenario, seed: 0, cutOff: cut)
+        self.world.startsHostsAtOnce = false
+        for (node, beginning) in zip(inventory.nodes, beginnings) where beginning == .lost || beginning == .behind {
+            if case .broker(let index) = self.world.place(of: node.name) {
+                self.world.group.empty(index)
+            }
+        }
+        self.takeStock()
+    }
+
+    /// Says who has long been the leader of its kind; before anything happens.
+    package mutating func appoint(_ node: NodeName) {
+        guard let place = self.world.place(of: node) else {
+            return
+        }
+        if case .member(let index) = place, let leader = self.world.ensemble.leader {
+            self.world.ensemble.members[leader].role = .following
+            self.world.ensemble.members[index].role = .leading
+        } else {
+            self.world.change(place) { $0.isFavoured = true }
+        }
+    }
+
+    package func facts(of node: NodeName, asking question: ProbeRequest.Question) -> [String: Fact] {
+        self.world.facts(of: node, asking: question)
+    }
+
+    package func observedFacts(of node: NodeName) -> [String: Fact] {
+        var facts = self.world.observedFacts(of: node)
+        facts["health"] = facts["serving"].map { .string($0 == .bool(true) ? "up" : "down") }
+        return facts
+    }
+
+    package func isUp(_ node: NodeName) -> Bool {
+        self.phase(of: node) == .up
+    }
+
+    package func isDown(_ node: NodeName) -> Bool {
+        self.phase(of: node) == .down
+    }
+
+    private func phase(of node: NodeName) -> SimulatedProcess.Phase? {
+        self.world.place(of: node).map { self.world.process(at: $0).phase }
+    }
+
+    package mutating func strike(_ fault: Scenario.FaultKind, _ nodes: [NodeName]) {
+        self.world.strike(fault, nodes)
+        self.takeStock()
+    }
+
+    /// Ends `cut` alone, whereas the fault `heal` also ends `isolate`.
+    package mutating func reconnect(_ node: NodeName) {
+        self.change(self.world.place(of: node).map { [$0] } ?? []) { $0.isCut = false }
+    }
+
+    /// Ends `isolate` for all controllers.
+    package mutating func joinControllers() {
+        self.change(self.world.controllerSeats.map(\.place)) { $0.isIsolated = false }
+    }
+
+    private mutating func change(_ places: [SimulatedCluster.Place], _ body: (inout SimulatedProcess) -> Void) {
+        for place in places {
+            self.world.change(place, body)
+        }
+        self.world.settle()
+        self.takeStock()
+    }
+
+    /// Whether sending the action now would make writes fail.
+    package func stopsWrites(_ act: Action) -> Bool {
+        self.world.writesStopped(by: act) != nil
+    }
+
+    /// Whether a shorter retention would free none of the full disks.
+    package var isRetentionFutile: Bool {
+        self.world.isRetentionFutile
+    }
+
+    /// Whether the probe would block a thread of a broker.
+    package func isHarmed(by order: ProbeRequest) -> Bool {
+        var world = self.world
+        for target in order.targets {
+            world.receive(order.question, at: target)
+        }
+        return world.group.brokers.contains { $0.blockedThreads > 0 }
+    }
+
+    package mutating func complete(_ act: Action) {
+        self.world.complete(act)
+        self.takeStock()
+    }
+
+    /// - Returns: whether the world was about to do that.
+    package mutating func follow(_ cue: Cue) -> Bool {
+        if case .hasStarted(let node) = cue, case .host(let index) = self.world.place(of: node) {
+            defer { self.change([.host(index)]) { $0.enter(.up) } }
+            return self.world.hosts[index].phase == .starting
+        }
+        if case .getsRoom(let node) = cue, case .broker(let index) = self.world.place(of: node) {
+            defer { self.world.group.brokers[index].isDiskFull = false }
+            return self.world.group.brokers[index].isDiskFull
+        }
+        guard let index = self.planned.lastIndex(where: { self.isMeant($0, by: cue) }) else {
+            return false
+        }
+        if case .election(let winner?) = cue, case .member(let member) = self.world.place(of: winner) {
+            self.world.ensemble.putAhead(member)
+        }
+        self.world.happen(self.planned.remove(at: index))
+        self.takeStock()
+        return true
+    }
+
+    private func isMeant(_ change: SimulatedCluster.Change, by cue: Cue) -> Bool {
+        switch (cue, change) {
+        case (.election, .ensemble(.election)): true
+        case (.hasStarted(let node), .memberStarted(let index, _)),
+            (.joins(let node), .ensemble(.join(let index, _, _))):
+            self.world.place(of: node) == .member(index)
+        case (.hasStarted(let node), .brokerStarted(let index, _)),
+            (.catchesUp(let node), .brokerCaughtUp(let index, _)),
+            (.sessionExpires(let node), .sessionExpires(let index)):
+            self.world.place(of: node) == .broker(index)
+        default: false
+        }
+    }
+
+    private mutating func takeStock() {
+        // A broker that was started within its previous session exits whenever it tries to register, so it needs no cue.
+        for (index, broker) in self.world.group.brokers.enumerated()
+        where broker.process.phase == .starting && broker.startup.meetsStaleSession {
+            self.world.finishStart(ofBroker: index)
+        }
+        self.planned += self.world.takePlanned()
+        self.isHarmed = self.world.takeNotes().contains(where: \.isHarm) || self.isHarmed
+    }
+}
+
+extension Ensemble {
+    /// Gives a member a write that no other has seen.
+    fileprivate mutating func putAhead(_ index: Int) {
+        var newest = self.members.compactMap(\.tree).max { $0.zxid < $1.zxid }
+        newest?.zxid += 1
+        self.members[index].tree = newest
+    }
+}
+
+extension Scenario.Cluster {
+    fileprivate mutating func add(_ node: Node, _ beginning: NodeInitialState) {
+        let process: Scenario.Process = beginning == .up || beginning == .cut ? .up : .down
+        if node.roles.contains("zookeeper") {
+            var member = Scenario.Member(name: node.name)
+            (member.process, member.isVoter) = (process, node.isVoter)
+            member.holding = beginning == .lost ? .lost : .intact
+            // The verifier's numbers, since its wrong answers are heard beside these.
+            (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
+            self.members.append(member)
+        } else if node.roles.contains("kafka_broker") {
+            var broker = Scenario.Broker(name: node.name)
+            (broker.process, broker.datacenter) = (process, node.datacenter)
+            broker.isController =
+                node.roles.contains(ControllerQuorum.role) || self.plantedDefects.contains(.omitsCombinedControllers)
+            self.brokers.append(broker)
+        } else {
+            var host = Scenario.Host(name: node.name, roles: node.roles)
+            host.process = process
+            self.hosts.append(host)
+            self.attributes[node.name, default: .init()].isMonitored = !node.allMonitors.isEmpty
+        }
+    }
+}

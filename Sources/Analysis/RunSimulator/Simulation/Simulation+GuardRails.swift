@@ -1,0 +1,71 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The live engine's guard rails, applied to the simulated cluster. Their probes take no simulated time.
+extension Simulation {
+    /// The guard rails of a run that is about to start.
+    func makeAdmission(for binding: RunBinding) -> Admission {
+        // Without a watch nobody is asked, and a runbook for mass failures is simulated as if the approvers had agreed.
+        let isAgreed = binding.plan.isForMassFailure && (self.watch == nil || binding.plan.asksWhetherToBegin)
+        return Admission(
+            binding,
+            isUnattended: self.scenario.start == .onTrigger && !isAgreed,
+            panicThreshold: (self.scenario.watch ?? Scenario.Watch()).panicThreshold
+        )
+    }
+
+    /// Announces an action, and returns its ticket with the reason why it is refused, if it is.
+    mutating func admit(_ act: Action) -> (ticket: ChangeLedger.Ticket, refusal: String?) {
+        var ticket = self.ledger.announce(act, in: self.world.inventory, at: self.now)
+        guard self.scenario.guardRails.areApplied else {
+            return (ticket, nil)
+        }
+        guard var admission = self.admission.take() else {
+            preconditionFailure("only a run that has started sends actions")
+        }
+        defer { self.admission = admission }
+        var evidence = Admission.Evidence(
+            now: self.now,
+            limits: self.scenario.guardRails.limits,
+            observations: self.observations(admission.checks(for: act))
+        )
+        if let since = self.scenario.guardRails.freezeAt.map({ Instant(milliseconds: $0.count) }), since <= self.now {
+            evidence.freeze = Freeze(by: "an operator", because: "the scenario says so", since: since).refusal
+        }
+        evidence.blindness = self.watch?.machine.blindness
+        let refusal = admission.admit(&ticket, given: evidence, ledger: &self.ledger)
+        return (ticket, refusal)
+    }
+
+    mutating func release(_ ticket: ChangeLedger.Ticket, wasSent: Bool) {
+        var ledger = self.ledger
+        let now = self.now
+        self.admission?.finish(ticket, wasSent: wasSent, at: now, ledger: &ledger)
+        self.ledger = ledger
+    }
+
+    private mutating func observations(_ checks: Admission.Checks) -> Admission.Observations {
+        var observations = Admission.Observations()
+        for (kind, voters) in checks.voters {
+            observations.voters[kind] = self.reports(kind.question, of: voters)
+        }
+        observations.ports = self.reports(Admission.Checks.portQuestion, of: checks.ports)
+        observations.monitored = checks.monitored.map {
+            ProbeReport(target: $0, facts: self.world.observedFacts(of: $0))
+        }
+        for broker in checks.brokers {
+            observations.partitionsKept[broker] = self.world.partitionsKept(by: broker)
+            self.world.receive(.kafka([.metadata, .replication]), at: broker)
+        }
+        return observations
+    }
+
+    private func reports(_ question: ProbeRequest.Question, of nodes: [NodeName]) -> [ProbeReport] {
+        nodes.map { ProbeReport(target: $0, facts: self.world.facts(of: $0, asking: question)) }
+    }
+}

@@ -1,0 +1,112 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// Monitors and triggers of a runbook that is rehearsed alone.
+extension Simulation {
+    // MARK: Looks
+
+    mutating func beginMonitorRound() {
+        self.quiet.roundBegins()
+        let skipped = self.skippedRounds
+        if skipped > 0 {
+            self.passOver(skipped)
+            return
+        }
+        for place in self.monitored.names.indices {
+            self.queue.add(.monitored(place, silent: false), at: self.now + self.latency())
+        }
+        self.queue.add(.monitorRound, at: self.now + self.scenario.monitors.every)
+    }
+
+    mutating func finishMonitoring(_ place: Int, isSilent: Bool) {
+        var facts = SimulatedProcess.silence
+        if !isSilent {
+            let sight = self.monitored.sight(of: place, in: &self.world)
+            guard !sight.isSilent else {
+                self.queue.add(.monitored(place, silent: true), at: self.now + self.scenario.monitors.timeout)
+                return
+            }
+            facts = sight.facts
+        }
+        if self.watch == nil {
+            self.see(place, facts)
+        } else {
+            self.tellWatch(ofLookAt: place, facts)
+        }
+    }
+
+    private mutating func see(_ place: Int, _ facts: [String: Fact]) {
+        let node = self.monitored.names[place]
+        let (opinion, news) = self.monitor.see(node, facts)
+        if let news {
+            let isHalfAlive = news == .down && facts["answered"] == .bool(true)
+            self.note(.monitor, target: node, isHalfAlive ? "answers and does not serve" : news.text)
+        }
+        let health = opinion?.fact
+        self.quiet.see(place, facts, health)
+        self.watchTriggers { watch, now in
+            watch.see(node, facts, health: health, at: now)
+            return watch.clockReached(at: now)
+        }
+    }
+
+    mutating func watchClock() {
+        self.watchTriggers { watch, now in watch.clockReached(at: now) }
+    }
+
+    // MARK: Triggers
+
+    private mutating func watchTriggers(_ body: (inout TriggerEvaluator, Instant) -> TriggerEvaluator.Finding) {
+        for index in self.watches.indices {
+            let finding = body(&self.watches[index], self.now)
+            self.record(finding, of: index)
+            if case .fired = finding {
+                self.fire(giving: self.watches[index].parameters)
+                return
+            }
+        }
+    }
+
+    private mutating func record(_ finding: TriggerEvaluator.Finding, of index: Int) {
+        let last = self.findings[index]
+        guard finding != last else {
+            return
+        }
+        self.findings[index] = finding
+        let trigger = self.watches[index].trigger
+        switch (last, finding) {
+        case (_, .holding): self.note(.trigger, "'\(trigger.condition.text)' holds; it must for \(trigger.holdsFor)")
+        case (.holding, .quiet): self.note(.trigger, "it does not hold any more")
+        case (.holding, .unknown(let reason)): self.note(.trigger, "it cannot be told any more: \(reason)")
+        default: break
+        }
+    }
+
+    private mutating func fire(giving given: [String: Fact]) {
+        let name = self.plan.runbook
+        switch self.plan.autonomy {
+        case .observe:
+            let reason = "'autonomy: observe' tells people and starts nothing"
+            self.note(.trigger, "fired; \(reason)")
+            self.finish(.notStarted(reason: reason))
+        case .approve:
+            self.startAlone(
+                because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')",
+                given: given
+            )
+        case .automatic: self.startAlone(because: "fired: \(name) starts", given: given)
+        }
+    }
+}
+
+extension Scenario.Monitors {
+    /// Three rounds without an answer, and what was seen before says nothing any more.
+    var staleAfter: Milliseconds {
+        self.every * 3 + self.timeout
+    }
+}

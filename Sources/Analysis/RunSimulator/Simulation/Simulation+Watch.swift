@@ -1,0 +1,257 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The daemon's watch in a rehearsal, and what it is told of the runs that it starts.
+///
+/// A class, although one rehearsal has one: whoever reads a field of a large optional structure copies all of it first, which cost more than the look.
+final class SimulatedDaemon {
+    var machine: MonitorMachine
+    /// How long it goes on when a run has ended.
+    let afterwards: Milliseconds
+    /// The alarm that counts.
+    var alarm: Instant?
+    var hasBegun = false
+    var lastDecision: Decision.Kind?
+    /// What each node was last seen like, by the places of ``MonitoredNodes``.
+    var seen: [[String: Fact]]
+    var runCount = 0
+    /// How many alerts there were.
+    var lastAlert: Int64 = 0
+    var isAsking = false
+    /// Whether the run has sent something that changes the world.
+    var hasActed = false
+    /// How the last run ended, and when, until the next one begins.
+    var lastEnd: (ending: SimulationResult.Ending, at: Instant)?
+
+    init(machine: MonitorMachine, afterwards: Milliseconds, alarm: Instant, nodes: Int) {
+        self.machine = machine
+        self.afterwards = afterwards
+        self.alarm = alarm
+        self.seen = Array(repeating: [:], count: nodes)
+    }
+
+    /// Whether something asks for the runbook, and a guard rail is why it does not start.
+    var isHeldBack: Bool {
+        self.lastDecision == .held || self.lastDecision == .refused
+    }
+}
+
+/// Looks, triggers and guard rails as a live engine has them, and one run after the other.
+extension Simulation {
+    // MARK: Time
+
+    mutating func beginWatch() {
+        guard let watch = self.scenario.watch else {
+            return
+        }
+        let settings = self.scenario.watchSettings(watch)
+        var inventory = self.world.inventory.pretendingClusters(of: self.plan)
+        // The simulated cluster merges the monitors of a node itself, so the watch sees one.
+        inventory.nodes = inventory.nodes.map { node in
+            var node = node
+            node.monitors = nil
+            return node
+        }
+        let runbook = WatchedRunbook(
+            plan: self.plan,
+            parameters: self.parameters,
+            inventory: inventory,
+            settings: settings
+        )
+        let machine = MonitorMachine(settings: settings, inventory: inventory, runbooks: [runbook])
+        self.watch = SimulatedDaemon(
+            machine: machine,
+            afterwards: watch.afterwards,
+            alarm: self.now,
+            nodes: self.monitored.names.count
+        )
+        self.queue.add(.watchWakes(self.now), at: self.now)
+        for alert in watch.alerts {
+            self.queue.add(.sent(alert), at: self.now + self.generator.length(in: alert.when))
+        }
+    }
+
+    /// What somebody else sends, as the store would number it.
+    mutating func take(_ sent: Scenario.SentAlert) {
+        let number = (self.watch?.lastAlert ?? 0) + 1
+        self.watch?.lastAlert = number
+        let alert = Alert(kind: sent.kind, name: sent.name, labels: sent.labels, isFiring: true, began: "\(number)")
+        self.note(.trigger, "\(alert.text) comes")
+        let accepted = AcceptedAlert(number: number, runbook: self.plan.runbook, alert: alert, at: self.now)
+        self.tellWatch(.alerted([accepted], at: self.now))
+    }
+
+    mutating func wakeWatch(_ alarm: Instant) {
+        guard let watch = self.watch, watch.alarm == alarm else {
+            return
+        }
+        let event: MonitorEvent = watch.hasBegun ? .clockReached(at: self.now) : .began(at: self.now)
+        watch.alarm = nil
+        watch.hasBegun = true
+        self.tellWatch(event)
+    }
+
+    private mutating func tellWatch(_ event: MonitorEvent) {
+        guard let watch = self.watch else {
+            return
+        }
+        for effect in watch.machine.handle(event) {
+            self.perform(effect)
+        }
+        guard let wake = watch.machine.wakeAt, watch.alarm.map({ wake < $0 }) ?? true else {
+            return
+        }
+        let alarm = max(wake, self.now)
+        watch.alarm = alarm
+        self.queue.add(.watchWakes(alarm), at: alarm)
+    }
+
+    // MARK: Looks
+
+    mutating func tellWatch(ofLookAt place: Int, _ facts: [String: Fact]) {
+        self.watch?.seen[place] = facts
+        self.tellWatch(.looked([ProbeReport(target: self.monitored.names[place], facts: facts)], at: self.now))
+    }
+
+    // MARK: Decisions
+
+    private mutating func perform(_ effect: MonitorEffect) {
+        switch effect {
+        case .look(let node, _):
+            if let place = self.monitored.place(of: node) {
+                self.queue.add(.monitored(place, silent: false), at: self.now + self.latency())
+            }
+        case .start(let launch): self.start(launch)
+        // Nobody asks for a run by hand in a rehearsal.
+        case .carryOut, .decline: break
+        case .accept(let wishes): self.accept(wishes)
+        case .answer(_, let text): self.note(.trigger, text)
+        case .tell(let notice): self.note(.notice, "\(notice.severity.rawValue) by the watch: \(notice.message)")
+        case .note(let note): self.record(note)
+        case .decided(let decision): self.record(decision)
+        }
+    }
+
+    private mutating func start(_ launch: Launch) {
+        let runbook = launch.plan.runbook
+        guard self.machine == nil else {
+            let reason = "a rehearsal carries out one run at a time"
+            self.tellWatch(.startFailed(runbook: runbook, subject: launch.subject, reason: reason, at: self.now))
+            return
+        }
+        let number = (self.watch?.runCount ?? 0) + 1
+        let run: RunID = number == 1 ? "rehearsal" : RunID("rehearsal-\(number)")
+        self.watch?.runCount = number
+        self.watch?.lastEnd = nil
+        self.note(.trigger, "fired: \(runbook) starts\(launch.plan == self.plan ? "" : " if people agree")")
+        self.tellWatch(.runBegan(run, runbook: runbook, subject: launch.subject, at: self.now))
+        self.start(run, of: launch.plan, launch.parameters)
+    }
+
+    /// What comes at a time of the runbook, as the store would number it.
+    private mutating func accept(_ wishes: [RunRequest]) {
+        let first = (self.watch?.lastAlert ?? 0) + 1
+        self.watch?.lastAlert += Int64(wishes.count)
+        let alerts = wishes.enumerated().map { offset, wish in
+            AcceptedAlert(number: first + Int64(offset), runbook: wish.runbook, alert: wish.alert, at: self.now)
+        }
+        self.tellWatch(.alerted(alerts, at: self.now))
+    }
+
+    private mutating func record(_ note: MonitorLogEvent) {
+        switch note {
+        case .health(let node, let news, _):
+            let facts = self.monitored.place(of: node).flatMap { self.watch?.seen[$0] }
+            let isHalfAlive = news == .down && facts?["answered"] == .bool(true)
+            self.note(.monitor, target: node, isHalfAlive ? "answers and does not serve" : news.text)
+        case .blind(let unseen, let all):
+            self.note(.monitor, "\(unseen) of \(all) nodes cannot be seen: nothing is started")
+        case .sighted: self.note(.monitor, "more than half of the nodes can be seen again")
+        case .flapping(_, let text): self.note(.monitor, text)
+        case .steady(let node): self.note(.monitor, target: node, "is steady again")
+        case .cleared(_, let text): self.note(.trigger, "\(text); the run goes on")
+        case .missed(_, let text), .withdrawn(_, let text), .expired(_, _, let text): self.note(.trigger, text)
+        case .frozen(let freeze): self.note(.trigger, freeze.text)
+        case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
+        case .untold(let notice): self.note(.notice, "left out, because there is too much to tell: \(notice.message)")
+        }
+    }
+
+    private mutating func record(_ decision: Decision) {
+        let last = self.watch?.lastDecision
+        self.watch?.lastDecision = decision.kind
+        switch (last, decision.kind) {
+        case (_, .holding), (.holding, .unknown): self.note(.trigger, decision.reason)
+        case (.holding, .quiet): self.note(.trigger, "it does not hold any more")
+        case (_, .observed):
+            self.note(.trigger, "fired; \(decision.reason)")
+            self.finish(.notStarted(reason: decision.reason))
+        case (_, .held): self.note(.trigger, "waits: \(decision.reason)")
+        case (_, .refused): self.note(.trigger, "does not start: \(decision.reason)")
+        case (_, .started), (_, .quiet), (_, .unknown): break
+        }
+    }
+
+    // MARK: Runs
+
+    /// The run has come to its end; under a watch others may follow.
+    mutating func endRun(_ ending: SimulationResult.Ending) {
+        if let start = self.runs.popLast()?.startedAt {
+            self.runs.append(SimulationResult.Run(startedAt: start, endedAt: self.now, ending: ending))
+        }
+        guard let watch = self.watch else {
+            self.finish(ending)
+            return
+        }
+        self.watch?.lastEnd = (ending, self.now)
+        self.queue.add(.watchEnds(afterRun: watch.runCount), at: self.now + watch.afterwards)
+    }
+
+    mutating func endWatch(afterRun run: Int) {
+        if let watch = self.watch, watch.runCount == run, let last = watch.lastEnd {
+            self.finish(last.ending)
+        }
+    }
+
+    /// Says whether the run waits for people, and that it has ended.
+    mutating func tellWatchOfRun() {
+        guard let isAsking = self.watch?.isAsking, let run = self.machine?.binding.run else {
+            return
+        }
+        if let outcome = self.machine?.outcome {
+            let hasActed = self.watch?.hasActed ?? false
+            self.forgetRun()
+            self.tellWatch(.runEnded(run, outcome, hasActed: hasActed, at: self.now))
+        } else if self.machine?.openGates.isEmpty == isAsking {
+            self.watch?.isAsking = !isAsking
+            self.tellWatch(.runWaits(run, !isAsking, at: self.now))
+        }
+    }
+
+    /// What was on its way to the run reaches nobody: the next one numbers its questions anew.
+    private mutating func forgetRun() {
+        self.machine = nil
+        self.runWakesAt = nil
+        self.watch?.isAsking = false
+        self.watch?.hasActed = false
+        self.looks = [:]
+        for underWay in self.acts.values {
+            self.release(underWay.ticket, wasSent: !underWay.report.wasNeverSent)
+        }
+        self.acts = [:]
+        self.gates = [:]
+        self.verbs = [:]
+        self.choice = nil
+        self.queue.removeAll { happening in
+            switch happening {
+            case .looked, .silence, .answered, .begins, .ends, .votes, .told: true
+            case .fault, .start, .monitorRound, .watchWakes, .watchEnds, .sent, .monitored: false
+            }
+        }
+    }
+}

@@ -1,0 +1,479 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+package import RunPlan
+import RunVocabulary
+package import RunbookSource
+
+/// Drives one run of a plan through a scenario, in virtual time.
+///
+/// It drives the ``RunMachine`` that the daemon drives, by the same rules: an event is handled before its effects begin, an act is
+/// bracketed by `began` and `ended`, and `clockReached` comes when the machine asked for it. Only the world is pretended, and time
+/// jumps from one event to the next. The same plan, scenario and seed give the same result, byte for byte.
+///
+/// What a live engine does around a run is rehearsed where the scenario has a `watch`: then the ``MonitorMachine`` of the daemon starts the run, within its
+/// guard rails, and people are asked first where a live engine asks them. Without one the runbook is rehearsed alone. Either way every action passes
+/// the live engine's ``Admission``. Locks are not rehearsed.
+package struct Simulation {
+    /// What comes to the driver, besides what the world does by itself and what the machine's clock asks for.
+    ///
+    /// Nearly all of them are looks of the monitors; the large ones lie elsewhere, so that those stay small.
+    enum DriverEvent: Sendable {
+        indirect case fault(Scenario.Fault)
+        case start
+        case monitorRound
+        /// The watch wants to be woken; an alarm that was set anew is not meant any more.
+        case watchWakes(Instant)
+        case watchEnds(afterRun: Int)
+        indirect case sent(Scenario.SentAlert)
+        /// The place is that of ``MonitoredNodes``.
+        case monitored(Int, silent: Bool)
+        case looked(RequestID, NodeName)
+        case silence(RequestID, NodeName)
+        case answered(RequestID)
+        indirect case begins(Action)
+        case ends(EffectID)
+        indirect case votes(StepKey, Scenario.Person)
+        indirect case told(Notice)
+    }
+
+    /// Far above what six hours of a second-by-second wait need.
+    private static let eventLimit = 2_000_000
+    /// So many may come at once, and so many more for each node and second: whoever needs more rests too little, and is told so soon.
+    private static let burst = 100_000
+    private static let pace: Int64 = 20
+    /// More changes than starts, elections and catching up of a thousand nodes are.
+    private static let restLimit = 10_000
+
+    let plan: Plan
+    let scenario: Scenario
+    let seed: UInt64
+    let parameters: [String: Fact]
+    var world: SimulatedCluster
+    /// People, wires and monitors; apart from the world's own, so that looking more often does not change the world.
+    var generator: SplitMix64
+    var queue = EventQueue<DriverEvent>()
+    var now = Instant(milliseconds: 0)
+    var machine: RunMachine?
+    /// When the run's own clock is due; asked once after each event, since the machine goes through all of its steps for it.
+    var runWakesAt: Instant?
+    var runs: [SimulationResult.Run] = []
+    var watches: [TriggerEvaluator] = []
+    /// What each of them said last.
+    var findings: [TriggerEvaluator.Finding] = []
+    var monitor: HealthModel
+    var monitored: MonitoredNodes
+    /// The daemon's watch, where the scenario has one.
+    var watch: SimulatedDaemon?
+    /// Whether rounds of the monitors that would show nothing new are passed over.
+    var skipsQuietTime = true
+    var quiet = IdleFastForward()
+    var admission: Admission?
+    var ledger = ChangeLedger()
+    var looks: [RequestID: Look] = [:]
+    var acts: [EffectID: RunningAction] = [:]
+    var gates: [StepKey: Gate] = [:]
+    var timeline: [TimelineEntry] = []
+    var path: [StepKey] = []
+    /// By step: the fields of its results that the scenario did not give.
+    var assumedFields: [StepName: Set<String>] = [:]
+    var stepReads: [StepName: [StepReads]] = [:]
+    var assumptions: [String] = []
+    private var moments: [SimulationResult.Moment] = []
+    /// Whether a person's answer is being taken in, which tells a gate that was answered from one that was not.
+    private(set) var isHandlingVote = false
+    var verbs: [StepKey: (verb: String, since: Instant)] = [:]
+    /// What a `choose` decided, until the step that it leads to is entered.
+    var choice: (step: StepKey, because: String)?
+    private(set) var ending: SimulationResult.Ending?
+    private var isRunaway = false
+    /// Counted only when somebody asks, since it looks at every partition whenever anything happens.
+    private var toll: ClientImpact?
+
+    /// A probe whose answers are coming in.
+    struct Look: Sendable {
+        let order: ProbeRequest
+        let isObservation: Bool
+        let began: Instant
+        var reports: [ProbeReport] = []
+        var missing: Int
+        /// The step of an ssh probe whose output `commands` may give.
+        var step: StepName?
+    }
+
+    struct RunningAction: Sendable {
+        let act: Action
+        let ticket: ChangeLedger.Ticket
+        var report: CommandReport
+        var happens: Bool
+        var isRefused = false
+    }
+
+    private init(plan: Plan, scenario: Scenario, seed: UInt64, parameters: [String: Fact]) {
+        self.plan = plan
+        self.scenario = scenario
+        self.seed = seed
+        self.parameters = parameters
+        self.world = SimulatedCluster(scenario, seed: seed)
+        self.generator = SplitMix64(seed: ~seed)
+        self.monitored = MonitoredNodes(self.world.inventory)
+        self.monitor = HealthModel(downAfter: scenario.monitors.downAfter, upAfter: scenario.monitors.upAfter)
+    }
+
+    /// Rehearses one run.
+    ///
+    /// What is `given` are parameters by name, as text; they override those of the scenario. What it cost is counted if asked for. Time in which the
+    /// monitors see what they saw before is passed over, which changes nothing but how long a rehearsal takes.
+    ///
+    /// - Returns: what happened, and what kept the rehearsal from being one; no result when the parameters do not fit.
+    package static func run(
+        _ plan: Plan,
+        in scenario: Scenario,
+        seed: UInt64,
+        given: [String: String] = [:],
+        countsToll: Bool = false,
+        skipsQuietTime: Bool = true
+    ) -> (result: SimulationResult?, diagnostics: [Diagnostic]) {
+        var (prepared, diagnostics) = self.prepare(plan, in: scenario, seed: seed, given: given)
+        guard var rehearsal = prepared.take() else {
+            return (nil, diagnostics)
+        }
+        rehearsal.toll = countsToll ? ClientImpact() : nil
+        rehearsal.skipsQuietTime = skipsQuietTime
+        rehearsal.walk()
+        rehearsal.comeToRest()
+        diagnostics += rehearsal.problem.map { [$0] } ?? []
+        return (rehearsal.result, diagnostics)
+    }
+
+    /// What a scenario says that the runbook knows nothing of, without rehearsing anything.
+    package static func misfits(of scenario: Scenario, with plan: Plan) -> [Diagnostic] {
+        self.prepare(plan, in: scenario, seed: 1, given: [:]).diagnostics
+    }
+
+    /// A rehearsal that can begin, with what does not fit; nothing when it cannot.
+    private static func prepare(
+        _ plan: Plan,
+        in scenario: Scenario,
+        seed: UInt64,
+        given: [String: String]
+    ) -> (rehearsal: Simulation?, diagnostics: [Diagnostic]) {
+        let (parameters, diagnostics) = SimulationParameters.resolve(plan, scenario, given: given)
+        guard let parameters else {
+            return (nil, diagnostics)
+        }
+        // Alerts and times need a watch that takes them.
+        let hasTrigger = !plan.triggers.isEmpty || scenario.watch != nil && !(plan.alerts ?? []).isEmpty
+        if scenario.start == .onTrigger, !hasTrigger {
+            return (nil, diagnostics + [.noTrigger(plan.runbook, at: scenario.span)])
+        }
+        let rehearsal = Simulation(plan: plan, scenario: scenario, seed: seed, parameters: parameters)
+        let others = rehearsal.emptySelections() + rehearsal.unaskedAnswers() + rehearsal.strayMishaps()
+        return (rehearsal, diagnostics + others)
+    }
+
+    // MARK: Walking through time
+
+    private mutating func walk() {
+        self.prepare()
+        let limit = Instant(milliseconds: self.scenario.until.count)
+        let pace = Self.pace * Int64(max(1, self.world.inventory.nodes.count))
+        var events = 0
+        while self.ending == nil, !self.isRunaway, let moment = self.nextMoment(), moment <= limit {
+            events += 1
+            self.now = max(self.now, moment)
+            self.step()
+            let allowed = Self.burst + Int(self.now.milliseconds / 1_000 * pace)
+            self.isRunaway = events >= min(allowed, Self.eventLimit)
+        }
+        if self.ending == nil {
+            self.now = self.isRunaway ? self.now : limit
+            self.giveUp()
+        }
+    }
+
+    /// Lets the world go on without the run, until nothing changes by itself any more: what the run did may come out only then.
+    private mutating func comeToRest() {
+        var notes: [SimulatedCluster.Note] = []
+        for _ in 0..<Self.restLimit {
+            guard let moment = self.world.nextMoment else {
+                break
+            }
+            self.world.advance(to: moment)
+            self.toll?.take(self.world, at: moment)
+            notes += self.world.takeNotes()
+        }
+        // How it heals is no part of the story any more.
+        if notes.contains(where: \.isHarm) {
+            self.record(notes)
+        }
+    }
+
+    /// Changes nothing; a rehearsal is large, and would be copied for whoever only reads it.
+    private mutating func nextMoment() -> Instant? {
+        var soonest = Soonest()
+        soonest.add(self.queue.nextMoment)
+        soonest.add(self.world.queue.nextMoment)
+        soonest.add(self.runWakesAt)
+        for index in self.watches.indices {
+            soonest.add(self.watches[index].wakeAt)
+        }
+        return soonest.moment
+    }
+
+    /// Lets one thing happen: what the world does by itself first, then what was sent or asked, then the clock.
+    private mutating func step() {
+        if let moment = self.world.queue.nextMoment, moment <= self.now {
+            self.world.advance(to: self.now)
+            self.quiet.isDisturbed()
+            self.recordWorld()
+        } else if let moment = self.queue.nextMoment, moment <= self.now, let due = self.queue.take() {
+            self.world.advance(to: self.now)
+            self.happen(due.event)
+            self.recordWorld()
+        } else if self.machine != nil {
+            self.handle(.clockReached(at: self.now))
+        } else {
+            self.watchClock()
+        }
+    }
+
+    private mutating func prepare() {
+        self.note(.world, self.world.summary)
+        for fault in self.scenario.faults where self.generator.happens(fault.chance) {
+            self.queue.add(.fault(fault), at: Instant(milliseconds: self.generator.length(in: fault.when).count))
+        }
+        switch self.scenario.start {
+        case .at(let moment): self.queue.add(.start, at: Instant(milliseconds: moment.count))
+        case .onTrigger where self.scenario.watch != nil:
+            self.beginWatch()
+            return
+        case .onTrigger:
+            self.findings = self.plan.triggers.map { _ in .quiet }
+            self.watches = self.plan.triggers.map { trigger in
+                TriggerEvaluator(
+                    trigger: trigger,
+                    of: self.plan,
+                    parameters: self.parameters,
+                    inventory: self.world.inventory.pretendingClusters(of: self.plan),
+                    staleAfter: self.scenario.monitors.staleAfter
+                )
+            }
+        }
+        self.queue.add(.monitorRound, at: self.now)
+    }
+
+    private mutating func happen(_ happening: DriverEvent) {
+        switch happening {
+        case .fault(let fault):
+            self.note(.fault, fault.text)
+            self.world.strike(fault.kind, fault.nodes)
+            self.quiet.isDisturbed()
+        case .start: self.startAlone(because: "the scenario starts \(self.plan.runbook)")
+        case .monitorRound: self.beginMonitorRound()
+        case .watchWakes(let alarm): self.wakeWatch(alarm)
+        case .watchEnds(let run): self.endWatch(afterRun: run)
+        case .sent(let alert): self.take(alert)
+        case .monitored(let place, let isSilent): self.finishMonitoring(place, isSilent: isSilent)
+        case .looked(let request, let node): self.look(request, at: node)
+        case .silence(let request, let node): self.report(request, node, SimulatedProcess.silence)
+        case .answered(let request): self.finishLook(request)
+        case .begins(let act): self.begin(act)
+        case .ends(let effect): self.end(effect)
+        case .votes(let step, let person): self.vote(at: step, person)
+        case .told(let notice):
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
+            self.handle(.told(notice.id, deliveries: deliveries, at: self.now))
+        }
+    }
+
+    mutating func startAlone(because reason: String, given: [String: Fact] = [:]) {
+        guard self.machine == nil else {
+            return
+        }
+        self.note(.trigger, reason)
+        self.watches = []
+        self.start("rehearsal", of: self.plan, self.parameters.merging(given) { $1 })
+    }
+
+    mutating func start(_ run: RunID, of plan: Plan, _ parameters: [String: Fact]) {
+        self.runs.append(SimulationResult.Run(startedAt: self.now, endedAt: self.now, ending: nil))
+        let binding = RunBinding(
+            run: run,
+            plan: plan,
+            parameters: parameters,
+            inventory: self.world.inventory.pretendingClusters(of: plan),
+            requestedBy: "selfheal"
+        )
+        self.machine = RunMachine(binding: binding)
+        self.admission = self.makeAdmission(for: binding)
+        self.handle(.started(at: self.now))
+    }
+
+    /// Gives the machine an event and does what it asks for.
+    mutating func handle(_ event: RunEvent) {
+        // Taken out and put back: a machine that is held twice is copied when it changes.
+        guard var machine = self.machine.take() else {
+            return
+        }
+        self.isHandlingVote = if case .voted = event { true } else { false }
+        do {
+            let effects = try machine.handle(event)
+            self.runWakesAt = machine.wakeAt
+            self.machine = machine
+            for effect in effects {
+                self.perform(effect)
+            }
+            self.tellWatchOfRun()
+        } catch {
+            preconditionFailure("a rehearsal starts a run once and first: \(error.message)")
+        }
+    }
+
+    mutating func finish(_ ending: SimulationResult.Ending) {
+        self.ending = self.ending ?? ending
+    }
+
+    // MARK: Record
+
+    mutating func note(
+        _ kind: TimelineEntry.Kind,
+        step: StepKey? = nil,
+        target: NodeName? = nil,
+        _ text: String
+    ) {
+        self.timeline.append(TimelineEntry(at: self.now, kind, step: step, target: target, text))
+    }
+
+    mutating func trace(_ what: SimulationResult.Moment.What) {
+        self.moments.append(SimulationResult.Moment(at: self.now, what: what))
+    }
+
+    private mutating func recordWorld() {
+        self.toll?.take(self.world, at: self.now)
+        self.record(self.world.takeNotes())
+    }
+
+    private mutating func record(_ notes: [SimulatedCluster.Note]) {
+        for note in notes {
+            self.timeline.append(TimelineEntry(at: note.at, note.isHarm ? .harm : .world, note.text))
+        }
+    }
+
+    private var result: SimulationResult {
+        SimulationResult(
+            scenario: self.scenario.name,
+            runbook: self.plan.runbook,
+            seed: self.seed,
+            ending: self.ending ?? .unfinished(waitsFor: []),
+            timeline: self.timeline,
+            path: self.path,
+            moments: self.moments,
+            startedAt: self.runs.first?.startedAt,
+            endedAt: self.watch?.lastEnd?.at ?? self.now,
+            runs: self.runs.map { run in
+                run.ending == nil ? .init(startedAt: run.startedAt, endedAt: self.now, ending: self.ending) : run
+            },
+            toll: self.toll,
+            assumptions: self.assumptions
+        )
+    }
+
+    // MARK: Rehearsals without an end
+
+    private mutating func giveUp() {
+        if let last = self.watch?.lastEnd {
+            self.finish(last.ending)
+        } else if let machine = self.machine {
+            self.finish(.unfinished(waitsFor: self.waits(of: machine)))
+        } else if case .at = self.scenario.start {
+            self.finish(.notStarted(reason: "the scenario ends before it starts the run"))
+        } else {
+            self.finish(.notStarted(reason: self.quietReason))
+        }
+    }
+
+    /// Why no trigger fired, by its last word.
+    private var quietReason: String {
+        if let decision = self.watch?.machine.decision(on: self.plan.runbook), decision.kind != .quiet {
+            return decision.reason
+        }
+        return switch self.findings.first(where: { $0 != .quiet }) {
+        case .unknown(let reason): "the trigger's condition is unknown: \(reason)"
+        case .holding(let since, let until):
+            "the trigger's condition holds since T+\(since.sinceStart) and would fire at T+\(until.sinceStart)"
+        case .quiet, .fired, .spent, nil: "the trigger's condition does not hold"
+        }
+    }
+
+    private func waits(of machine: RunMachine) -> [String] {
+        let doubts = machine.doubts.map { doubt in
+            "a person to settle \(doubt.step)\(doubt.target.map { " on \($0)" } ?? "")"
+        }
+        let gates = machine.openGates.map { "approval at \($0.gate.step)" }
+        let acts = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
+        let all = doubts + gates + acts
+        return all.isEmpty ? machine.stepsUnderWay.suffix(1).map { "step \($0)" } : all
+    }
+
+    private var problem: Diagnostic? {
+        let span = self.scenario.span
+        switch self.ending {
+        case .unfinished(let waits) where self.isRunaway:
+            return .rehearsalRunsAway(
+                self.plan.runbook,
+                after: self.now.elapsed(since: Instant(milliseconds: 0)),
+                waitsFor: waits,
+                at: span
+            )
+        case .unfinished(let waits):
+            return .rehearsalDoesNotEnd(self.plan.runbook, after: self.scenario.until, waitsFor: waits, at: span)
+        case .notStarted(let reason) where self.plan.autonomy != .observe && self.watch?.isHeldBack != true:
+            return .triggerDidNotFire(self.plan.runbook, within: self.scenario.until, why: reason, at: span)
+        case .notStarted, .ended, nil: return nil
+        }
+    }
+
+    private func unaskedAnswers() -> [Diagnostic] {
+        Scenario.Answer.strangers(among: self.scenario.answers, to: self.plan).map { answer, asked in
+            .answerToNothing(answer.question.text, self.plan.runbook, at: answer.span, asked: asked)
+        }
+    }
+
+    private func strayMishaps() -> [Diagnostic] {
+        let names = self.plan.states.filter { $0.state.action.acting != nil }.map(\.state.step.text)
+        let states = self.plan.states.map(\.state)
+        let commands = states.filter { if case .run = $0.action { true } else { false } }.map(\.step.text)
+        let probes = states.filter { $0.action.sshProbe != nil }.map(\.step.text)
+        let mishaps = self.scenario.mishaps.compactMap { mishap -> Diagnostic? in
+            let known = mishap.exit == nil ? commands : commands + probes
+            guard let step = mishap.step, !known.contains(step.value) else {
+                return nil
+            }
+            return .mishapOfNoStep(step.value, self.plan.runbook, at: step.span, known: known)
+        }
+        let scripts = self.scenario.scripts.map(\.step).filter { !names.contains($0.value) }
+        return mishaps + scripts.map { .scriptOfNoStep($0.value, self.plan.runbook, at: $0.span, known: names) }
+    }
+}
+
+extension Scenario.Fault {
+    /// `kafka1 and kafka2 are killed`.
+    fileprivate var text: String {
+        let names = self.nodes.map(\.text).joined(separator: ", ")
+        let verb = self.nodes.count == 1 ? "is" : "are"
+        return switch self.kind {
+        case .kill: "\(names) \(verb) killed"
+        case .wipe: "\(names) \(verb) killed and wiped"
+        case .cut: "\(names) \(verb) cut off from everyone"
+        case .hang: "\(names) \(self.nodes.count == 1 ? "hangs" : "hang")"
+        case .heal: "\(names) \(verb) reachable and awake again"
+        case .start: "\(names) \(verb) started by somebody else"
+        case .isolate: "\(names) \(verb) cut off from the other controllers"
+        case .fillDisk: "the disk of \(names) fills up"
+        case .failDirectory: "a log directory of \(names) goes offline"
+        }
+    }
+}

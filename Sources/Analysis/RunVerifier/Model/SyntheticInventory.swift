@@ -1,0 +1,232 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+package import RunPlan
+import RunSimulator
+import RunVocabulary
+
+/// An inventory that fits a runbook, for when there is no configuration: as many nodes of each role as are assumed.
+package enum SyntheticInventory {
+    private static let sizes = ["zookeeper": 3, "kafka_broker": 3, "kraft_controller": 3]
+    private static let shortNames = ["zookeeper": "zk", "kafka_broker": "kafka", "kraft_controller": "controller"]
+
+    /// `counts` says how many nodes a selection has, by its name; else it is what `expect_targets` asks for, else the role's usual
+    /// number.
+    package static func make(
+        for plan: Plan,
+        parameters: [String: Fact],
+        counts: [String: Int],
+        kafka: KafkaAssumptions = KafkaAssumptions()
+    ) -> Inventory {
+        var nodes: [Node] = []
+        for (selection, values) in self.selections(of: plan, parameters: parameters) {
+            let datacenter = selection.datacenter.map { self.text(of: $0, values) } ?? ""
+            let role = selection.role ?? "host"
+            let known = nodes.filter { $0.roles == [role] && (datacenter.isEmpty || $0.datacenter == datacenter) }
+            if let names = selection.nodes {
+                let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
+                for name in names + computed where !nodes.contains(where: { $0.name == name }) {
+                    nodes.append(self.node(name, role, datacenter))
+                }
+                continue
+            }
+            let wanted = counts[selection.name] ?? self.expected(selection.name, in: plan) ?? self.sizes[role] ?? 1
+            let prefix = self.shortNames[role] ?? role
+            for _ in known.count..<max(wanted, known.count) {
+                let number = nodes.count { $0.roles == [role] } + 1
+                nodes.append(self.node(NodeName("\(prefix)\(number)"), role, datacenter))
+            }
+        }
+        return Inventory(
+            clusterName: "pretended",
+            clusterID: "pretended-id",
+            nodes: self.applying(kafka, to: nodes),
+            services: self.services(of: plan)
+        ).pretendingClusters(of: plan)
+    }
+
+    /// The configured nodes that the runbook selects, with their labels and ports.
+    ///
+    /// `counts` limits a selection to its first nodes; nodes that a parameter names come first.
+    package static func make(
+        for plan: Plan,
+        parameters: [String: Fact],
+        counts: [String: Int],
+        from configured: Inventory
+    ) -> Inventory {
+        let preferred = Set(parameters.values.map { NodeName($0.text) })
+        let all =
+            configured.nodes.filter { preferred.contains($0.name) }
+            + configured.nodes.filter { !preferred.contains($0.name) }
+        var chosen: Set<NodeName> = []
+        for (selection, values) in self.selections(of: plan, parameters: parameters) {
+            let datacenter = selection.datacenter.map { self.text(of: $0, values) }
+            let computed = (selection.computedNodes ?? []).map { NodeName(self.text(of: $0, values)) }
+            let names = selection.nodes.map { $0 + computed }
+            let selected = all.filter { node in
+                (selection.role.map(node.roles.contains) ?? true) && (datacenter.map { $0 == node.datacenter } ?? true)
+                    && (names?.contains(node.name) ?? true)
+            }
+            chosen.formUnion(selected.prefix(names == nil ? counts[selection.name] ?? .max : .max).map(\.name))
+        }
+        var inventory = Inventory(
+            clusterName: configured.clusterName,
+            clusterID: configured.clusterID.isEmpty ? "pretended-id" : configured.clusterID,
+            nodes: configured.nodes.filter { chosen.contains($0.name) }.map(self.modelled),
+            services: self.services(of: plan)
+        )
+        inventory.clusters = configured.clusters
+        return inventory.pretendingClusters(of: plan)
+    }
+
+    /// Replaces a node's services and monitors with those that the model has for its roles.
+    private static func modelled(_ configured: Node) -> Node {
+        var node = configured
+        let roles = ["zookeeper", "kafka_broker", "kraft_controller"].filter(node.roles.contains)
+        node.services = []
+        node.monitors = nil
+        node.monitor = configured.allMonitors.isEmpty ? nil : self.node(node.name, roles.first ?? "", "").monitor
+        if roles == ["kafka_broker", "kraft_controller"], node.monitor != nil {
+            node.monitors = [
+                NodeMonitor(name: "broker", probe: .tcp(port: "broker")),
+                NodeMonitor(name: "controller", probe: .kafka(ask: [.quorum])),
+            ]
+        }
+        return node
+    }
+
+    private typealias BoundSelection = (selection: Selection, values: [String: Fact])
+
+    /// The selections of the runbook and of those that it calls, each with the values that its templates read.
+    private static func selections(of plan: Plan, parameters: [String: Fact]) -> [BoundSelection] {
+        let settings = plan.allSettings.map { ("settings.\($0.setting.name)", $0.setting.value) }
+        let values = Dictionary(settings, uniquingKeysWith: { first, _ in first })
+            .merging(parameters.map { ("parameters.\($0.key)", $0.value) }) { _, parameter in parameter }
+        let lists = [Plan.main, plan.onFailure, plan.finally].compactMap { $0 }
+        return plan.selections.map { ($0, values) } + lists.flatMap { self.calledSelections(in: $0, of: plan, values) }
+    }
+
+    private static func calledSelections(
+        in region: RegionID,
+        of plan: Plan,
+        _ values: [String: Fact]
+    ) -> [BoundSelection] {
+        plan[region].states.flatMap { state -> [BoundSelection] in
+            var inner = values
+            var own: [BoundSelection] = []
+            if case .call(let call) = state.action {
+                for parameter in call.parameters {
+                    let argument = call.arguments.first { $0.name == parameter.name }
+                    let value = argument.map { self.value(of: $0.value.cel, values) } ?? parameter.defaultValue
+                    inner["parameters.\(parameter.name)"] = value ?? values["parameters.\(parameter.name)"]
+                }
+                own = call.selections.map { ($0, inner) }
+            }
+            return own + state.action.regions.flatMap { self.calledSelections(in: $0, of: plan, inner) }
+                + (state.undo.map { self.calledSelections(in: $0, of: plan, values) } ?? [])
+        }
+    }
+
+    /// The value of a string literal, a parameter or a setting.
+    private static func value(of expression: CELExpression, _ values: [String: Fact]) -> Fact? {
+        if case .literal(.string(let text)) = expression.root.kind {
+            return .string(text)
+        }
+        return expression.referencedPaths.first.flatMap { $0.path.count > 1 ? values["\($0.root).\($0.path[1])"] : nil }
+    }
+
+    /// Keeps the quorum that the mode has, and adds it if the runbook does not select it.
+    private static func applying(_ kafka: KafkaAssumptions, to selected: [Node]) -> [Node] {
+        var nodes = selected
+        if let mode = kafka.mode {
+            let needed = mode == .zookeeper ? "zookeeper" : mode == .kraft ? "kraft_controller" : "kafka_broker"
+            nodes.removeAll { $0.roles != [needed] && ($0.roles == ["zookeeper"] || $0.roles == ["kraft_controller"]) }
+            if !nodes.contains(where: { $0.roles == [needed] }) {
+                nodes += (1...3).map { self.node(NodeName("\(self.shortNames[needed] ?? needed)\($0)"), needed, "") }
+            }
+        }
+        let monitor: ProbeSpecification =
+            kafka.plantedDefects.contains(.monitorsControllerPort) ? .tcp(port: "controller") : .kafka(ask: [.quorum])
+        let isCombined = kafka.mode == .combined && !kafka.plantedDefects.contains(.omitsCombinedControllers)
+        return nodes.map { node in
+            var node = node
+            if node.roles == ["kraft_controller"] {
+                node.monitor = monitor
+            } else if node.roles == ["kafka_broker"], isCombined {
+                node.roles.append("kraft_controller")
+                node.ports["controller"] = 9093
+                node.monitors = [
+                    NodeMonitor(name: "broker", probe: .tcp(port: "broker")),
+                    NodeMonitor(name: "controller", probe: monitor),
+                ]
+            }
+            return node
+        }
+    }
+
+    private static func node(_ name: NodeName, _ role: String, _ datacenter: String) -> Node {
+        var node = Node(name: name, host: name.text, roles: [role])
+        node.datacenter = datacenter
+        node.id = Int(name.text.filter(\.isNumber))
+        node.dataFolder = "/var/lib/\(role)"
+        switch role {
+        case "zookeeper":
+            node.ports = ["client": 2181, "admin": 8080]
+            node.monitor = .zookeeper(ask: [.srvr])
+        case "kafka_broker":
+            node.ports = ["broker": 9092]
+            node.monitor = .tcp(port: "broker")
+        case "kraft_controller":
+            node.ports = ["controller": 9093]
+            node.monitor = .kafka(ask: [.quorum])
+        default: node.monitor = .tcp(port: "main")
+        }
+        return node
+    }
+
+    /// The fewest nodes that every step on the selection accepts.
+    private static func expected(_ selection: String, in plan: Plan) -> Int? {
+        plan.states.compactMap { _, state -> Int? in
+            guard let targets = state.action.targets, targets.nodes.text == selection else {
+                return nil
+            }
+            return targets.expected?.lowerBound
+        }.max()
+    }
+
+    /// The values are those of `parameters.NAME` and `settings.NAME`.
+    private static func text(of template: Template, _ values: [String: Fact]) -> String {
+        template.cel.parts.map { part -> String in
+            switch part {
+            case .literal(let text): return text
+            case .expression(let interpolation): return self.value(of: interpolation.expression, values)?.text ?? ""
+            }
+        }.joined()
+    }
+
+    private static func services(of plan: Plan) -> [Service] {
+        var names: [String] = []
+        for (_, state) in plan.states {
+            if case .run(let action) = state.action, case .service(let name, _) = action.command, !names.contains(name)
+            {
+                names.append(name)
+            }
+        }
+        return names.map { name in
+            let verbs = ServiceVerb.allCases.map { ($0.rawValue, ["systemctl", $0.rawValue, name]) }
+            return Service(name: name, commands: Dictionary(uniqueKeysWithValues: verbs))
+        }
+    }
+}
+
+extension PlanAction {
+    fileprivate var targets: Targets? {
+        switch self {
+        case .probe(let action): action.targets
+        case .wait(let action): action.targets
+        case .run(let action): action.targets
+        case .request, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
+        }
+    }
+}

@@ -1,0 +1,350 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// What the properties must know of the way so far.
+struct PropertyMonitor: Hashable, Sendable {
+    private struct Doubt: Hashable, Sendable {
+        var step: StepName
+        var summary: String
+        var target: NodeName?
+        /// Scripts all have one summary: those of two steps are one command if text and variables are the same.
+        var script: Action.Command?
+        /// The steps around it that are named together with others: it may still be running.
+        var together: [StepName]
+
+        init(_ act: Action, _ rules: PropertyRules) {
+            (self.step, self.summary, self.target) = (rules.places.step(act.step), act.summary, act.target)
+            self.together = rules.places.steps(act.step).filter(rules.isNamedTogether)
+            self.script = if case .script = act.command { act.command } else { nil }
+        }
+
+        func isAbout(_ act: Action, _ rules: PropertyRules) -> Bool {
+            if let script = self.script, script != act.command, rules.places.step(act.step) != self.step {
+                return false
+            }
+            return act.summary == self.summary && act.target == self.target
+        }
+    }
+
+    private struct Success: Hashable, Sendable {
+        var step: StepName
+        var iteration: String
+    }
+
+    /// Steps that have succeeded, by the bits of ``PropertyRules``.
+    private var succeeded: UInt64 = 0
+    /// Those that count for one iteration of a loop, as long as that is under way.
+    private var successes: [Success] = []
+    private var channels: UInt64 = 0
+    /// Somebody was told since the last step that looked or acted.
+    private var isToldSinceWork = false
+    /// The iterations in which people have said yes, which holds in no other one of the same loop; an empty text where it holds everywhere.
+    private var grants: [String] = []
+    /// The last gate that was opened ended without a yes.
+    private var isRefused = false
+    private var isCancelled = false
+    /// Commands that may have happened, and whose target nobody has looked at since.
+    private var doubts: [Doubt] = []
+    /// Steps that left a doubt which their remedy has not yet followed.
+    private var remediesDue: [StepName] = []
+    /// Steps that are named together, once for each of their acts.
+    private var underWay: [StepName] = []
+
+    /// Leaves out what no act and no end that can still come is judged by.
+    func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: PropertyRules) {
+        fingerprint.mix(self.succeeded & rules.bitsThatMatter(live))
+        fingerprint.mix(self.channels)
+        let isGranted = !self.grants.isEmpty && rules.canEndangerData(live)
+        let flags: UInt64 = (self.isToldSinceWork ? 1 : 0) | (isGranted ? 2 : 0) | (self.isCancelled ? 4 : 0)
+        fingerprint.mix(flags | (isGranted && self.isRefused ? 8 : 0))
+        for grant in self.grants where isGranted && !grant.isEmpty {
+            fingerprint.mix(grant)
+        }
+        for success in self.successes {
+            fingerprint.mix(success.step.text)
+            fingerprint.mix(success.iteration)
+        }
+        guard live.canAct else {
+            return
+        }
+        for doubt in self.doubts where rules.canRepeat(doubt.step, live) || !doubt.together.isEmpty {
+            fingerprint.mix(doubt.step.text)
+            fingerprint.mix(doubt.summary)
+            fingerprint.mix(doubt.target?.text ?? "")
+            if case .script(_, let variables)? = doubt.script {
+                for variable in variables {
+                    fingerprint.mix(variable.value)
+                }
+            }
+        }
+        for step in self.remediesDue + self.underWay {
+            fingerprint.mix(step.text)
+        }
+    }
+
+    // MARK: What happens
+
+    mutating func take(_ event: RunEvent, _ rules: PropertyRules) {
+        switch event {
+        case .cancelRequested: self.isCancelled = true
+        case .probed(_, let reports, _), .observed(_, let reports, _):
+            // Whoever looked at the target does not act blindly any more.
+            self.doubts.removeAll { doubt in
+                reports.contains { $0.target == doubt.target && $0.facts.count > 1 }
+            }
+        case .settled(let key, let settlement, _):
+            self.doubts.removeAll { $0.step == rules.places.step(key) && $0.target == settlement.target }
+        case .started, .refused, .resumed, .began, .ended, .voted, .told, .clockReached, .triggerCleared: break
+        }
+    }
+
+    /// An act was decided and never sent: the run gave it up, or the engine died before it.
+    mutating func withdraw(_ act: Action, _ rules: PropertyRules) {
+        guard !self.underWay.isEmpty else {
+            return
+        }
+        for step in rules.places.steps(act.step) {
+            if let index = self.underWay.firstIndex(of: step) {
+                self.underWay.remove(at: index)
+            }
+        }
+    }
+
+    /// A command's end was heard.
+    ///
+    /// When nobody waited for it any more, somebody has settled what became of it: then it leaves no new doubt.
+    mutating func end(_ act: Action, _ report: CommandReport, isWaitedFor: Bool, _ rules: PropertyRules) {
+        self.withdraw(act, rules)
+        guard case .inDoubt = report.ending, act.effectClass.changesTheWorld else {
+            // The engine that is back has asked the target, and the receipt there says what became of it.
+            self.doubts.removeAll { $0.isAbout(act, rules) }
+            return
+        }
+        guard isWaitedFor else {
+            return
+        }
+        if act.repeating != .safe {
+            self.doubts.append(Doubt(act, rules))
+        }
+        for property in rules.plan.properties {
+            if case .afterInDoubt(let step, _) = property, rules.places.steps(act.step).contains(step),
+                !self.remediesDue.contains(step)
+            {
+                self.remediesDue.append(step)
+            }
+        }
+    }
+
+    mutating func tell(_ notice: Notice, _ rules: PropertyRules) {
+        // Without a channel, nobody is told by it.
+        self.isToldSinceWork = self.isToldSinceWork || !notice.channels.isEmpty
+        for channel in notice.channels {
+            self.channels |= rules.bit(ofChannel: channel) ?? 0
+        }
+    }
+
+    mutating func take(_ note: RunNote, _ rules: PropertyRules) -> [Finding] {
+        switch note {
+        case .entered(let key, _, _):
+            if self.isToldSinceWork, rules.role(of: rules.places.step(key))?.isWork ?? false, !key.isFinal {
+                self.isToldSinceWork = false
+            }
+            return self.judge(key, maySkip: false, rules)
+        case .left(let key, let outcome, _):
+            let findings = outcome == .skipped ? [] : self.judge(key, maySkip: true, rules)
+            self.leave(key, outcome, rules)
+            return findings
+        case .targetEnded, .retrying, .waiting, .halted, .chose, .voteCounted, .inDoubt, .stopping, .ignored: return []
+        }
+    }
+
+    /// Holds a step that decides no act against what had to come before it.
+    private func judge(_ key: StepKey, maySkip: Bool, _ rules: PropertyRules) -> [Finding] {
+        guard !rules.orders.isEmpty, !key.isUndo else {
+            return []
+        }
+        let step = rules.places.step(key)
+        return rules.orders.filter { $0.then == step && $0.maySkip == maySkip }.compactMap { order in
+            guard !self.hasSucceeded(order.first, before: step, at: key, rules) else {
+                return nil
+            }
+            return Finding(property: order.property, text: "'\(order.first)' had not succeeded")
+        }
+    }
+
+    private func hasSucceeded(_ first: StepName, before then: StepName, at key: StepKey, _ rules: PropertyRules) -> Bool
+    {
+        guard let order = rules.loops.first(where: { $0.first == first && $0.then == then }) else {
+            return self.succeeded & (rules.bit(of: first) ?? 0) != 0
+        }
+        return self.successes.contains(Success(step: first, iteration: key.iteration(of: order.loop)))
+    }
+
+    mutating func forgetIterations(thatAreOverIn machine: RunMachine) {
+        if !self.successes.isEmpty {
+            let steps = machine.stepsUnderWay
+            self.successes.removeAll { success in !steps.contains { $0.text.hasPrefix(success.iteration) } }
+        }
+    }
+
+    private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
+        let step = rules.places.step(key)
+        if self.grants.contains(where: { !$0.isEmpty && $0.hasPrefix("\(key)[") }) {
+            // What comes after a loop may rest on what was asked in it.
+            self.grants.removeAll { $0.hasPrefix("\(key)[") }
+            self.grant(in: key.iteration)
+        }
+        guard outcome != .skipped, outcome != .cancelled, !key.isUndo, let role = rules.role(of: step) else {
+            return
+        }
+        if role.mayFailUntold, outcome != .succeeded, !key.isFinal {
+            // What another branch said while this was under way was not about its failure.
+            self.isToldSinceWork = false
+        }
+        self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
+        // A notice that got lost has been sent: no runbook can do more.
+        guard outcome == .succeeded || outcome == .failed && role.isNotice else {
+            return
+        }
+        self.succeeded |= role.bit
+        for order in rules.loops where order.first == step {
+            self.successes.append(Success(step: order.first, iteration: key.iteration(of: order.loop)))
+        }
+        if role.isGate {
+            self.grant(in: key.iteration)
+        }
+        self.remediesDue.removeAll(where: role.remedied.contains)
+    }
+
+    private mutating func grant(in iteration: String) {
+        if !self.grants.contains(where: iteration.hasPrefix) {
+            self.grants = (self.grants.filter { !$0.hasPrefix(iteration) } + [iteration]).sorted()
+        }
+    }
+
+    // MARK: Judgement
+
+    /// An act was decided: everything that must hold before one is judged here, on what the run knows.
+    mutating func decide(_ act: Action, _ machine: RunMachine, _ rules: PropertyRules) -> [Finding] {
+        var findings: [Finding] = []
+        let steps = rules.places.steps(act.step)
+        for never in rules.nevers where steps.contains(never.step) && !never.isAboutTruth {
+            switch machine.evidence(for: never.condition) {
+            case .holds: break
+            case .fails:
+                findings.append(Finding(property: never.property, text: "the run had seen that the condition fails"))
+            case .unknown(let reason):
+                findings.append(Finding(property: never.property, text: "the run did not know: \(reason)"))
+            }
+        }
+        for (index, property) in rules.plan.properties.enumerated() {
+            switch property {
+            case .before(let first, let then) where steps.contains(then):
+                if !self.hasSucceeded(first, before: then, at: act.step, rules) {
+                    findings.append(Finding(property: .own(index), text: "'\(first)' had not succeeded"))
+                }
+            case .afterInDoubt(let step, let remedy) where self.remediesDue.contains(step):
+                if !steps.contains(remedy) {
+                    let text = "'\(step)' had left a doubt, and '\(remedy)' had not succeeded since"
+                    findings.append(Finding(property: .own(index), text: text))
+                }
+            case .neverTogether(let pair):
+                let mine = pair.filter { steps.contains($0) }
+                let others = pair.filter { step in
+                    self.underWay.contains(step) || self.doubts.contains { $0.together.contains(step) }
+                }
+                let isClash =
+                    pair.first == pair.last
+                    ? !mine.isEmpty && !others.isEmpty : mine.contains { own in others.contains { $0 != own } }
+                if isClash, let other = others.first {
+                    let how = self.underWay.contains(other) ? "under way" : "in doubt, and may have been under way"
+                    findings.append(Finding(property: .own(index), text: "'\(other)' was \(how)"))
+                }
+            case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
+                .everyPathPasses, .afterInDoubt, .possible:
+                break
+            }
+        }
+        if act.effectClass.endangersData, !self.grants.contains(where: act.step.undone.hasPrefix) {
+            let what = self.grants.isEmpty ? "anything" : "this iteration"
+            let text = "nobody had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
+            findings.append(Finding(property: .dataLossIsApproved, text: text))
+        } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo {
+            let text = "those who were asked last had not agreed before '\(act.summary)' (\(act.effectClass.rawValue))"
+            findings.append(Finding(property: .dataLossIsApproved, text: text))
+        }
+        if self.doubts.contains(where: { $0.isAbout(act, rules) }) {
+            let text = "whether an earlier '\(act.summary)' had happened was in doubt, and nobody had looked"
+            findings.append(Finding(property: .nothingIsRepeatedBlindly, text: text))
+        }
+        findings += rules.quorumFindings(act, machine)
+        self.underWay.append(contentsOf: steps.filter { rules.isNamedTogether($0) })
+        return findings
+    }
+
+    func finish(_ outcome: RunOutcome, _ rules: PropertyRules) -> [Finding] {
+        var findings: [Finding] = []
+        for (index, property) in rules.plan.properties.enumerated() {
+            switch property {
+            case .everyPathNotifies(let channel, let unless) where outcome != unless && !self.isCancelled:
+                if self.channels & (rules.bit(ofChannel: channel) ?? 0) == 0 {
+                    let text = "the run ended \(outcome.rawValue) and had not told '\(channel)'"
+                    findings.append(Finding(property: .own(index), text: text))
+                }
+            case .everyPathPasses(let step, let unless) where outcome != unless && !self.isCancelled:
+                if self.succeeded & (rules.bit(of: step) ?? 0) == 0 {
+                    let text = "the run ended \(outcome.rawValue) and '\(step)' had not succeeded"
+                    findings.append(Finding(property: .own(index), text: text))
+                }
+            case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
+                .everyPathPasses, .afterInDoubt, .possible, .neverTogether:
+                break
+            }
+        }
+        switch outcome {
+        case .failed, .escalated:
+            if !self.isToldSinceWork, !self.isCancelled {
+                let text = "the run ended \(outcome.rawValue) and told nobody of it"
+                findings.append(Finding(property: .aPersonIsTold, text: text))
+            }
+        case .succeeded, .notNeeded, .cancelled: break
+        }
+        return findings
+    }
+}
+
+extension PropertyRules {
+    func isNamedTogether(_ step: StepName) -> Bool {
+        self.plan.properties.contains { if case .neverTogether(let pair) = $0 { pair.contains(step) } else { false } }
+    }
+
+    /// Whether what the run knows allows it to take this voter away.
+    fileprivate func quorumFindings(_ act: Action, _ machine: RunMachine) -> [Finding] {
+        let inventory = machine.binding.inventory
+        guard let target = act.target, let node = inventory[target], node.isVoter,
+            [.stops, .restarts, .wipes].contains(act.effectOnNode(in: inventory)),
+            let role = ["zookeeper", "kraft_controller"].first(where: node.roles.contains)
+        else {
+            return []
+        }
+        let voters = inventory.nodes.filter { $0.roles.contains(role) && $0.isVoter }
+        let known = voters.map { voter in machine.freshFacts(of: voter.name)?["serving"] }
+        let serving = zip(voters, known).filter { $0.1 == .bool(true) }.map(\.0.name)
+        let unknown = zip(voters, known).filter { $0.1 == nil }.map(\.0.name)
+        let needed = Inventory.quorum(voters: voters.count)
+        let left = serving.count { $0 != target }
+        guard serving.count + unknown.count >= needed, left < needed else {
+            return []
+        }
+        let seen =
+            unknown.isEmpty
+            ? "\(serving.count) served" : "whether \(unknown.map(\.text).joined(separator: ", ")) served was not known"
+        let text =
+            "\(act.summary) on \(target) leaves \(left) voters known to serve, and a quorum needs \(needed): \(seen)"
+        return [Finding(property: .quorumIsNotBrokenByUs, text: text)]
+    }
+}

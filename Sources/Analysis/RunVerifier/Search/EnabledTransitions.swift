@@ -1,0 +1,368 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// What the search needs to know of a desk, without opening it: everything that can come next, short of what the world decides.
+struct EnabledTransitions: Sendable {
+    /// One thing that can happen, without references.
+    struct Draft: Sendable {
+        enum Kind: Sendable {
+            /// It leads where the desk's edge leads.
+            case edge(slot: Int)
+            /// Where it leads depends on what the look sees of the world.
+            case answer(look: Int)
+            /// Likewise, and one node is seen as it is not: a draft for all of its guises.
+            case lies(look: Int, node: Int)
+        }
+
+        var kind: Kind
+        var move: Move
+        /// What luck it takes.
+        var price: UInt16 = 0
+        /// Whether one death of the engine that was spent before is enough.
+        var isPaidByCrash = false
+        /// Whether it is so only while this node is cut off, or only while it is not.
+        var needs: (node: Int, isCut: Bool)?
+        /// What our act does to the world when the move happens.
+        var completes: (effect: EffectClass, number: UInt16, node: Int)?
+    }
+
+    /// What is asked, and which parts of the answer can still matter where it is asked.
+    struct Question: Hashable, Sendable {
+        /// Nothing for what monitors see.
+        var words: ProbeRequest.Question?
+        var targets: [NodeName]
+        var live: ObjectIdentifier
+    }
+
+    /// What an answer shows of the world.
+    struct Look: Sendable {
+        /// The number under which the search knows what is asked.
+        var question: UInt32 = 0
+        /// The visible bits of every node that shows.
+        var mask = SIMD16<UInt16>(repeating: 0)
+        /// Whether the nodes show in the answers of others, so that a lie about one stands beside the truth.
+        var isShared = false
+        /// Whether it makes a difference who leads; else to lead and to follow are both to serve.
+        var showsLeader = true
+        /// The role bits of the members; other nodes keep something else there.
+        var roles = SIMD16<UInt16>(repeating: 0)
+
+        /// How many things each target can say, and by place among them which nodes they are.
+        var options = 1
+        /// How many answers there are with one text.
+        var ways = 1
+        var targets: [Int?] = []
+
+        /// Whether this combination differs from an earlier one: of a node that is cut off nothing is heard, whatever it says.
+        func isHeard(_ variant: Int, in world: AbstractCluster) -> Bool {
+            var rest = variant % self.ways
+            for target in self.targets {
+                if rest % self.options != 0, let target, world[target].isCut {
+                    return false
+                }
+                rest /= self.options
+            }
+            return true
+        }
+
+        /// What the answer depends on.
+        func seen(of nodes: SIMD16<UInt16>) -> SIMD16<UInt16> {
+            let seen = nodes & self.mask
+            guard !self.showsLeader else {
+                return seen
+            }
+            let roles = seen & self.roles
+            return (seen ^ roles) | (roles | roles &>> 1) & NodeState.followingBit
+        }
+    }
+
+    private(set) var drafts: [Draft] = []
+    private(set) var looks: [Look] = []
+    /// What each of the looks asks.
+    private(set) var questions: [Question] = []
+    private(set) var slots = 0
+    let outcome: RunOutcome?
+    /// The nodes whose state can make a difference to what is under way, a bit each.
+    private(set) var readNodes: UInt16 = 0
+    /// What of the world can make a difference to it from now on.
+    private(set) var keeps = RelevanceMask.everything
+    /// Whether a later step can tell in which order brokers and quorum nodes changed.
+    let ordersKafka: Bool
+    private let showsLeader: Bool
+    /// Whether anybody reads what a leader tells of the others.
+    private let showsFollowers: Bool
+    /// How many texts are tried: one where nobody reads them.
+    private let textCount: Int
+    /// Whether a condition can still read `reassigning`.
+    private let readsReassigning: Bool
+    private let live: PlanRelevance.Live
+
+    init(of desk: RunSearchState, _ setting: SearchSetting) {
+        self.outcome = desk.outcome
+        let live = desk.machine.ahead(setting.view)
+        self.live = live
+        self.ordersKafka = desk.outcome == nil && setting.readsMetadata(from: live)
+        self.showsFollowers = setting.view.reads(anyOf: ClusterModel.leaderFields, from: live)
+        self.showsLeader = self.showsFollowers || setting.view.reads(anyOf: ["mode"], from: live)
+        self.readsReassigning = setting.view.reads(anyOf: ["reassigning"], from: live)
+        self.textCount =
+            setting.view.reads(anyOf: Oracle.textFields, from: live) ? setting.oracle.texts.count : 1
+        let rules = setting.rules
+        guard desk.outcome == nil else {
+            // Elections go on after the run: what it did may come out only then.
+            self.readNodes = rules.mask(rules.members)
+            self.keeps = setting.keeping(nil)
+            return
+        }
+        guard desk.hasBegun else {
+            self.addEdge(.started)
+            return
+        }
+        for (index, ask) in desk.asks.enumerated() {
+            self.readNodes |= self.add(ask, index, setting)
+        }
+        self.addClocks(desk, setting)
+        for index in desk.machine.doubts.indices {
+            self.addEdge(.settled(index, happened: true))
+            self.addEdge(.settled(index, happened: false))
+        }
+        if setting.assumptions.crashes > 0 {
+            self.addEdge(.resumed, price: FaultBudget.crash)
+        }
+        if setting.assumptions.cancels > 0 {
+            self.addEdge(.cancelled, price: FaultBudget.cancel)
+        }
+        if !setting.assumptions.isReduced {
+            self.readNodes = rules.mask(rules.kinds.indices)
+        }
+        self.keeps = setting.keeping(desk.machine.ahead(setting.view))
+    }
+
+    private mutating func addClocks(_ desk: RunSearchState, _ setting: SearchSetting) {
+        let clocks = desk.clocks
+        if let timer = clocks.timers.first {
+            let isGate = desk.asks.contains { if case .gate(let gate) = $0 { gate.deadline == timer } else { false } }
+            if !isGate || setting.assumptions.approvals.contains(.expired) {
+                self.addEdge(.timer)
+            }
+        }
+        for index in clocks.limits.indices {
+            self.addEdge(.limit(index))
+        }
+        for (index, deadline) in clocks.deadlines.enumerated() {
+            switch setting.lateness.chance(of: deadline, desk.machine) {
+            case .never: break
+            case .always: self.addEdge(.deadline(index))
+            case .afterCrash:
+                self.addEdge(.deadline(index), price: FaultBudget.crash)
+                self.drafts[self.drafts.count - 1].isPaidByCrash = true
+            }
+        }
+    }
+
+    private mutating func addEdge(
+        _ move: Move,
+        price: UInt16 = 0,
+        needs: (node: Int, isCut: Bool)? = nil,
+        completes: (effect: EffectClass, number: UInt16, node: Int)? = nil
+    ) {
+        self.drafts.append(
+            Draft(kind: .edge(slot: self.slots), move: move, price: price, needs: needs, completes: completes)
+        )
+        self.slots += 1
+    }
+
+    // MARK: What was asked for
+
+    /// - Returns: the nodes that it reads, a bit each.
+    private mutating func add(_ ask: RunSearchState.Ask, _ index: Int, _ setting: SearchSetting) -> UInt16 {
+        let rules = setting.rules
+        switch ask {
+        case .look(_, let order):
+            let targets = order.targets.map { rules.index(of: $0) }
+            let asksCluster = if case .kafka = order.question { true } else { false }
+            var others = asksCluster ? rules.brokers + rules.controllers + rules.members : []
+            if case .zookeeper = order.question, self.showsFollowers {
+                others = rules.members
+            }
+            let options = setting.oracle.options(for: order.question)
+            let ways = setting.oracle.combinations(for: order.question, targets: order.targets.count)
+            var texts = setting.oracle.hasText(order.question) ? self.textCount : 1
+            if case .kafka(let asked) = order.question, asked.contains(.replication), self.readsReassigning {
+                texts = 2
+            }
+            // What programs of a site say has no physics: all that counts is whether they can be reached.
+            let shown =
+                switch order.question {
+                case .zookeeper, .kafka: NodeState.visibleBits
+                case .tcp, .http: NodeState.processBits
+                case .ssh where setting.oracle.asksAboutDisk(order.question): NodeState.cutBit | NodeState.diskFullBit
+                case .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
+                }
+            let mayLie = options == 1 || asksCluster
+            self.questions.append(
+                Question(words: order.question, targets: order.targets, live: ObjectIdentifier(self.live))
+            )
+            self.addLook(index, targets, (options, ways, texts), shown, tellingOf: others, mayLie: mayLie, setting)
+            // Of ZooKeeper, a broker's answer shows only whether there is a quorum.
+            for member in asksCluster ? rules.members.filter({ !targets.contains($0) }) : [] {
+                self.looks[self.looks.count - 1].mask[member] = NodeState.roleBits
+            }
+            return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: asksCluster)
+        case .observe(_, let nodes):
+            let targets = nodes.map { rules.index(of: $0) }
+            self.questions.append(Question(words: nil, targets: nodes, live: ObjectIdentifier(self.live)))
+            let others = targets.contains { $0.map(rules.hasQuorumMonitor) ?? false } ? rules.controllers : []
+            self.addLook(index, targets, (1, 1, 1), NodeState.visibleBits, tellingOf: others, mayLie: true, setting)
+            for node in (targets.compactMap { $0 } + others) where rules.kinds[node] != .member {
+                self.looks[self.looks.count - 1].mask[node] = NodeState.monitoredBits
+            }
+            return rules.neighbours(of: targets.compactMap { $0 }, asksCluster: false)
+        case .act:
+            self.addEdge(.began(ask: index))
+            return setting.judgesTruth ? rules.mask(rules.kinds.indices) : 0
+        case .running(let act, let isStopping): return self.addEndings(act, index, isStopping, setting)
+        case .inquiry(let act, _, let hasHappened?):
+            let target = act.target.flatMap { rules.index(of: $0) }
+            let ending: Move.Ending = hasHappened ? .doneBefore : .neverSent
+            self.addEdge(.ended(ask: index, ending), needs: target.map { ($0, false) })
+            if let target {
+                self.addEdge(.ended(ask: index, .unheard), needs: (target, true))
+            }
+            return rules.neighbours(of: target.map { [$0] } ?? [], asksCluster: false)
+        case .inquiry(let act, let isStopping, nil):
+            self.addEdge(.ended(ask: index, .neverSent))
+            let read = self.addEndings(act, index, isStopping, setting)
+            if act.repeating != .guarded {
+                self.addEnding(.doubtful, act, index, setting)
+                self.addEnding(.doubtfulAndDone, act, index, setting)
+            }
+            return read
+        case .gate:
+            if setting.assumptions.approvals.contains(.granted) {
+                self.addEdge(.granted(ask: index))
+            }
+            if setting.assumptions.approvals.contains(.denied) {
+                self.addEdge(.denied(ask: index))
+            }
+            return 0
+        case .notice:
+            self.addEdge(.told(ask: index, isDelivered: true))
+            if setting.assumptions.faults > 0 {
+                self.addEdge(.told(ask: index, isDelivered: false), price: FaultBudget.fault)
+            }
+            return 0
+        }
+    }
+
+    private mutating func addLook(
+        _ index: Int,
+        _ targets: [Int?],
+        _ answers: (options: Int, ways: Int, texts: Int),
+        _ shown: UInt16,
+        tellingOf others: [Int],
+        mayLie: Bool,
+        _ setting: SearchSetting
+    ) {
+        var look = Look()
+        look.isShared = !others.isEmpty
+        look.showsLeader = self.showsLeader
+        for node in targets.compactMap({ $0 }) + others {
+            look.mask[node] = shown
+            look.roles[node] = setting.rules.kinds[node] == .member ? NodeState.roleBits : 0
+        }
+        let variants = answers.ways * answers.texts
+        if variants > 1 {
+            look.targets = targets
+            look.options = answers.options
+            look.ways = answers.ways
+        }
+        self.looks.append(look)
+        let number = self.looks.count - 1
+        for variant in 0..<variants {
+            self.drafts.append(
+                Draft(kind: .answer(look: number), move: .answer(ask: index, variant: variant, lie: nil))
+            )
+        }
+        guard mayLie, setting.assumptions.lies > 0 else {
+            return
+        }
+        for (position, target) in targets.enumerated() {
+            if let target {
+                let lie = Move.FalseReport(target: position, guise: 0)
+                self.drafts.append(
+                    Draft(
+                        kind: .lies(look: number, node: target),
+                        move: .answer(ask: index, variant: 0, lie: lie),
+                        price: FaultBudget.lie
+                    )
+                )
+            }
+        }
+    }
+
+    private mutating func addEndings(
+        _ act: Action,
+        _ index: Int,
+        _ isStopping: Bool,
+        _ setting: SearchSetting
+    ) -> UInt16 {
+        let target = act.target.flatMap { setting.rules.index(of: $0) }
+        if let target {
+            self.addEdge(.ended(ask: index, .unreachable), needs: (target, true))
+        }
+        let needs = target.map { (node: $0, isCut: false) }
+        self.addEnding(.done, act, index, setting, needs: needs)
+        for text in 1..<self.textCount {
+            self.addEnding(.done, act, index, setting, needs: needs)
+            self.drafts[self.drafts.count - 1].move = .printed(ask: index, text: text)
+        }
+        for status in self.live.readsStatus(of: act.step.stepName) ? setting.oracle.otherStatuses(of: act) : [] {
+            let isDone = act.isDone(with: status)
+            self.addEnding(
+                isDone ? .done : .failed,
+                act,
+                index,
+                setting,
+                price: isDone ? 0 : FaultBudget.fault,
+                needs: needs
+            )
+            self.drafts[self.drafts.count - 1].move = .exited(ask: index, status: status)
+        }
+        if isStopping {
+            self.addEnding(.stopped, act, index, setting, needs: needs)
+        }
+        if setting.assumptions.faults > 0 {
+            let bad: [Move.Ending] =
+                act.effectClass.changesTheWorld
+                ? [.failed, .timedOut, .timedOutAfterwards, .doubtfulAndDone, .doubtful]
+                : [.failed, .timedOut, .doubtful]
+            for ending in bad {
+                self.addEnding(ending, act, index, setting, price: FaultBudget.fault, needs: needs)
+            }
+        }
+        let nodes = setting.neighbours(of: act)
+        let kafka = setting.kafkaNodes
+        return self.ordersKafka && act.effectClass.takesDown && nodes & kafka != 0 ? nodes | kafka : nodes
+    }
+
+    private mutating func addEnding(
+        _ ending: Move.Ending,
+        _ act: Action,
+        _ index: Int,
+        _ setting: SearchSetting,
+        price: UInt16 = 0,
+        needs: (node: Int, isCut: Bool)? = nil
+    ) {
+        var completes: (effect: EffectClass, number: UInt16, node: Int)?
+        if ending.takesEffect, let node = act.target.flatMap({ setting.rules.index(of: $0) }) {
+            let effect = act.effectOnNode(in: setting.binding.inventory)
+            completes = (effect, UInt16(EffectClass.allCases.firstIndex(of: effect) ?? 0), node)
+        }
+        self.addEdge(.ended(ask: index, ending), price: price, needs: needs, completes: completes)
+    }
+}

@@ -1,0 +1,319 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// A run with everything that it waits for: all of a state but the world and the luck.
+///
+/// Answers come by their place in ``asks``, so that the same answer can be given to two runs whose requests are numbered differently.
+struct RunSearchState: Sendable {
+    /// What the run asked for and has not been answered.
+    enum Ask: Hashable, Sendable {
+        indirect case look(RequestID, ProbeRequest)
+        case observe(RequestID, [NodeName])
+        /// Decided, and not yet written down as begun.
+        indirect case act(Action)
+        indirect case running(Action, isStopping: Bool)
+        /// It began in an earlier life of the engine.
+        ///
+        /// What became of one that had ended in doubt before is settled in the world, though the run does not know it.
+        indirect case inquiry(Action, isStopping: Bool, hasHappened: Bool?)
+        indirect case gate(Gate)
+        indirect case notice(Notice)
+    }
+
+    /// What comes to the run.
+    enum Event: Hashable, Sendable {
+        case started
+        case resumed
+        case cancelled
+        case answer(Int, [ProbeReport])
+        case began(Int)
+        /// Whether it has happened by then is for the desk to remember: a report that is in doubt does not say.
+        case ended(Int, CommandReport, hasHappened: Bool)
+        case granted(Int)
+        case denied(Int)
+        case told(Int, isDelivered: Bool)
+        case timer
+        case limit(Int)
+        case deadline(Int)
+        case settled(Int, happened: Bool)
+    }
+
+    private(set) var machine: RunMachine
+    private(set) var asks: [Ask] = []
+    private(set) var memory: PropertyMonitor
+    private(set) var now = Instant(milliseconds: 0)
+    /// What the last event brought about, for readers and properties.
+    private var effects: [RunEffect] = []
+    private(set) var findings: [Finding] = []
+    private(set) var hasBegun = false
+    /// What became of acts that ended in doubt, as long as the run may ask after them again.
+    private var fates: [Fate] = []
+    /// What the machine's clocks are since the last event, once they have been read.
+    private var readClocks: RunMachine.Clocks?
+
+    private struct Fate: Sendable {
+        let act: Action
+        let hasHappened: Bool
+    }
+
+    init(_ binding: RunBinding) {
+        self.machine = RunMachine(binding: binding, digest: "verified")
+        self.memory = PropertyMonitor()
+    }
+
+    /// What the run noted at the last event.
+    var notes: [RunNote] {
+        self.effects.compactMap { if case .note(let note) = $0 { note } else { nil } }
+    }
+
+    var outcome: RunOutcome? {
+        self.machine.outcome
+    }
+
+    func fingerprint(_ view: PlanRelevance, _ rules: PropertyRules) -> StateFingerprint {
+        var fingerprint = self.machine.fingerprint(view)
+        guard self.outcome == nil else {
+            return fingerprint
+        }
+        self.memory.mix(into: &fingerprint, self.machine.ahead(view), rules)
+        for ask in self.asks {
+            ask.mix(into: &fingerprint)
+        }
+        for fate in self.fates {
+            fate.act.mix(8, fate.hasHappened, into: &fingerprint)
+        }
+        return fingerprint
+    }
+
+    /// What the run waits for by itself.
+    var clocks: RunMachine.Clocks {
+        self.readClocks ?? self.machine.clocks
+    }
+
+    /// Makes it ready to be copied for many events: drops what only the one who gave it its last event wants to know, and reads the clocks.
+    mutating func settle() {
+        self.effects = []
+        self.findings = []
+        self.readClocks = self.machine.clocks
+    }
+
+    // MARK: Events
+
+    /// - Throws: only when the verifier broke the contract of the machine.
+    mutating func handle(_ event: Event, _ rules: PropertyRules) throws(ReplayError) {
+        self.findings = []
+        let ending: Action? = if case .ended(let index, _, _) = event { Self.act(self.asks[index]) } else { nil }
+        self.rememberFate(after: event)
+        if case .ended(_, let report, _) = event, report.ending == .timedOut, let act = ending,
+            rules.role(of: rules.places.step(act.step))?.isTimed ?? false
+        {
+            self.now = self.now + act.timeout
+        }
+        let news = self.news(of: event)
+        self.readClocks = nil
+        if case .started = event {
+            self.hasBegun = true
+        }
+        let isOpen = ending.map { self.machine.stepsUnderWay.contains($0.step) } ?? false
+        let effects = try self.machine.handle(news)
+        if case .ended(_, let report, _) = event, let act = ending {
+            let isIgnored = effects.contains { if case .note(.ignored(.notWaitedFor)) = $0 { true } else { false } }
+            self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
+        }
+        if case .resumed = event {
+            // The machine asks again for everything that it still wants, and decides anew what was not sent.
+            self.withdrawActs(rules) { _ in true }
+            self.asks = []
+        }
+        self.memory.take(news, rules)
+        for index in effects.indices {
+            self.take(effects[index], rules)
+        }
+        self.effects = effects
+        self.memory.forgetIterations(thatAreOverIn: self.machine)
+        if !self.fates.isEmpty {
+            let acts = self.machine.actsInDoubt
+            self.fates.removeAll { !acts.contains($0.act.effect) }
+        }
+    }
+
+    private mutating func rememberFate(after event: Event) {
+        guard case .ended(let index, let report, let hasHappened) = event, case .inDoubt = report.ending else {
+            return
+        }
+        let ask = self.asks[index]
+        let known: Bool? = if case .inquiry(_, _, let known) = ask { known } else { nil }
+        self.fates.append(Fate(act: Self.act(ask), hasHappened: known ?? hasHappened))
+    }
+
+    /// The event as the machine gets it, with what was asked taken off the desk.
+    private mutating func news(of event: Event) -> RunEvent {
+        switch event {
+        case .started: return .started(at: self.now)
+        case .resumed: return .resumed(at: self.now)
+        case .cancelled: return .cancelRequested(by: "somebody", because: "", at: self.now)
+        case .answer(let index, let reports):
+            // What is seen is seen after what was done: never at the same instant.
+            self.now = self.now + Milliseconds(1)
+            return Self.answer(self.asks.remove(at: index), reports, at: self.now)
+        case .began(let index):
+            guard case .act(let act) = self.asks[index] else {
+                preconditionFailure("only what was asked for begins")
+            }
+            self.asks[index] = .running(act, isStopping: false)
+            return .began(act.effect, at: self.now)
+        case .ended(let index, let report, _):
+            self.now = self.now + .seconds(1)
+            let effect = Self.act(self.asks.remove(at: index)).effect
+            return .ended(effect, report, at: self.now)
+        case .granted(let index): return self.vote(at: index, .granted)
+        case .denied(let index): return self.vote(at: index, .denied)
+        case .told(let index, let isDelivered):
+            guard case .notice(let notice) = self.asks.remove(at: index) else {
+                preconditionFailure("only notices are delivered")
+            }
+            let failure = isDelivered ? nil : "not delivered"
+            let deliveries = notice.channels.map { Delivery(channel: $0, failure: failure) }
+            return .told(notice.id, deliveries: deliveries, at: self.now)
+        case .timer: return self.clock(self.clocks.timers.first)
+        case .limit(let index): return self.clock(self.clocks.limits[index])
+        case .deadline(let index): return self.clock(self.clocks.deadlines[index].at)
+        case .settled(let index, let happened):
+            let doubt = self.machine.doubts[index]
+            let settlement = Settlement(target: doubt.target, happened: happened, by: "somebody", because: "looked")
+            return .settled(doubt.step, settlement, at: self.now)
+        }
+    }
+
+    private mutating func clock(_ moment: Instant?) -> RunEvent {
+        self.now = max(self.now, moment ?? self.now)
+        return .clockReached(at: self.now)
+    }
+
+    private static func answer(_ ask: Ask, _ reports: [ProbeReport], at moment: Instant) -> RunEvent {
+        switch ask {
+        case .look(let request, _): return .probed(request, reports: reports, at: moment)
+        case .observe(let request, _): return .observed(request, reports: reports, at: moment)
+        case .act, .running, .inquiry, .gate, .notice: preconditionFailure("only looks are answered by reports")
+        }
+    }
+
+    private static func act(_ ask: Ask) -> Action {
+        switch ask {
+        case .act(let act), .running(let act, _), .inquiry(let act, _, _): return act
+        case .look, .observe, .gate, .notice: preconditionFailure("only acts end")
+        }
+    }
+
+    /// People take half of the time they are given: what was seen before they were asked is old by then.
+    private mutating func vote(at index: Int, _ decision: Vote.Decision) -> RunEvent {
+        guard case .gate(let gate) = self.asks[index] else {
+            preconditionFailure("people are asked at gates")
+        }
+        let left = gate.deadline.elapsed(since: self.now)
+        self.now = self.now + Milliseconds(left.count / 2)
+        let earlier = self.machine.openGates.first { $0.gate.step == gate.step }?.grantedBy ?? []
+        var person = PersonName("person-\(earlier.count + 1)")
+        var roles: [String] = []
+        for approver in gate.from {
+            switch approver {
+            case .role(let role): roles.append(role)
+            case .person(let name) where !earlier.contains(name): person = name
+            case .person: break
+            }
+        }
+        let vote = Vote(person: person, roles: roles, decision: decision, digest: gate.digest, comment: "")
+        return .voted(gate.step, vote, at: self.now)
+    }
+
+    // MARK: Effects
+
+    /// Acts that were decided, and not yet written down as begun.
+    private mutating func withdrawActs(_ rules: PropertyRules, where isMeant: (Action) -> Bool) {
+        for case .act(let act) in self.asks where isMeant(act) {
+            self.memory.withdraw(act, rules)
+        }
+        self.asks.removeAll { if case .act(let act) = $0 { isMeant(act) } else { false } }
+    }
+
+    private mutating func take(_ effect: RunEffect, _ rules: PropertyRules) {
+        switch effect {
+        case .observe(let request, let nodes): self.asks.append(.observe(request, nodes))
+        case .probe(let request, let order): self.asks.append(.look(request, order))
+        case .act(let act):
+            self.asks.append(.act(act))
+            self.findings += self.memory.decide(act, self.machine, rules)
+        case .inquire(let act):
+            let known = self.fates.first { $0.act.effect == act.effect }?.hasHappened
+            self.asks.append(.inquiry(act, isStopping: false, hasHappened: known))
+        case .stop(let effect):
+            for (index, ask) in self.asks.enumerated() {
+                if case .running(let act, _) = ask, act.effect == effect {
+                    self.asks[index] = .running(act, isStopping: true)
+                }
+                if case .inquiry(let act, _, let known) = ask, act.effect == effect {
+                    self.asks[index] = .inquiry(act, isStopping: true, hasHappened: known)
+                }
+            }
+        case .openGate(let gate): self.asks.append(.gate(gate))
+        case .closeGate(let step):
+            self.asks.removeAll { if case .gate(let gate) = $0 { gate.step == step } else { false } }
+        case .tell(let notice):
+            self.asks.append(.notice(notice))
+            self.memory.tell(notice, rules)
+        case .note(let note):
+            self.findings += self.memory.take(note, rules)
+            if case .targetEnded(let step, let target, .cancelled, _) = note {
+                self.withdrawActs(rules) { $0.step == step && $0.target == target }
+            }
+        case .finish(let outcome, _):
+            self.asks.removeAll()
+            self.findings += self.memory.finish(outcome, rules)
+        }
+    }
+}
+
+extension RunSearchState.Ask {
+    func mix(into fingerprint: inout StateFingerprint) {
+        switch self {
+        case .look(_, let order):
+            fingerprint.mix(1)
+            for target in order.targets {
+                fingerprint.mix(target.text)
+            }
+            if case .ssh(let words) = order.question {
+                for word in words {
+                    fingerprint.mix(word)
+                }
+            }
+        case .observe(_, let nodes):
+            fingerprint.mix(2)
+            for node in nodes {
+                fingerprint.mix(node.text)
+            }
+        case .act(let act): act.mix(3, false, into: &fingerprint)
+        case .running(let act, let isStopping): act.mix(4, isStopping, into: &fingerprint)
+        case .inquiry(let act, let isStopping, let hasHappened):
+            act.mix(5, isStopping, into: &fingerprint)
+            fingerprint.mix(hasHappened.map { $0 ? 2 : 1 } ?? 0)
+        case .gate(let gate):
+            fingerprint.mix(6)
+            fingerprint.mix(gate.step.text)
+        case .notice(let notice):
+            fingerprint.mix(7)
+            fingerprint.mix(notice.step?.text ?? "")
+        }
+    }
+}
+
+extension Action {
+    fileprivate func mix(_ kind: UInt64, _ isStopping: Bool, into fingerprint: inout StateFingerprint) {
+        fingerprint.mix(kind << 1 | (isStopping ? 1 : 0))
+        fingerprint.mix(self.step.text)
+        fingerprint.mix(self.target?.text ?? "")
+    }
+}

@@ -1,0 +1,106 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// Everything that can happen in a state, in the order in which the search numbers it.
+extension SearchShard {
+    mutating func fill(from state: SearchState, _ price: UInt16) {
+        self.choices.removeAll(keepingCapacity: true)
+        let place = self.places[Int(state.desk)]
+        let world = self.worlds[state.world]
+        let limits = self.setting.limits
+        for index in place.drafts {
+            let draft = self.drafts[index]
+            let next = draft.isPaidByCrash && price & FaultBudget.crashes != 0 ? price : price + draft.price
+            if next != price, !FaultBudget.isCovered(next, limits) {
+                continue
+            }
+            if let needs = draft.needs, world[needs.node].isCut != needs.isCut {
+                continue
+            }
+            var choice = Choice(move: draft.move, price: next, world: state.world, findings: -1, step: .stay)
+            if let completes = draft.completes {
+                let after = self.worlds.complete(
+                    completes.effect,
+                    completes.number,
+                    at: completes.node,
+                    in: state.world
+                )
+                choice.world = after.world
+                choice.findings = after.findings
+            }
+            switch draft.kind {
+            case .edge(let slot):
+                choice.step = .edge(place.edges + slot)
+                self.choices.append(choice)
+            case .answer(let look):
+                if case .answer(_, let variant, _) = draft.move, variant > 0,
+                    !self.looks[place.looks + look].isHeard(variant, in: world)
+                {
+                    continue
+                }
+                choice.step = .answer(look: place.looks + look, lie: nil)
+                self.choices.append(choice)
+            case .lies(let look, let node):
+                self.addLies(choice, look: place.looks + look, about: node, in: state.world)
+            }
+        }
+        let outlook = self.worlds.outlook(of: state.world)
+        let readNodes = self.setting.rules.seen(by: place.readNodes, whileStarting: outlook.starting)
+        let faultsLeft = place.isOver ? 0 : self.setting.assumptions.faults - Int(FaultBudget(packed: price).faults)
+        // A change that no step reads now can be postponed, unless it could precede one that is read: the ISR and the list
+        // of brokers depend on which of the two comes first.
+        let kafka = place.ordersKafka ? self.setting.kafkaNodes : 0
+        let ordered = readNodes & kafka == 0 ? readNodes : readNodes | kafka
+        let hasReadProgress = outlook.progress.contains { self.worlds.changes[$0].seenBy & readNodes & kafka != 0 }
+        let progressNodes = hasReadProgress || faultsLeft > 0 ? ordered : readNodes
+        self.addChanges(outlook.progress, seenBy: progressNodes, price, state, place)
+        if faultsLeft > 0 {
+            let faultNodes = hasReadProgress || faultsLeft > 1 ? ordered : readNodes
+            self.addChanges(outlook.faults, seenBy: faultNodes, price + FaultBudget.fault, state, place)
+        }
+    }
+
+    private mutating func addLies(_ truth: Choice, look: Int, about node: Int, in world: UInt32) {
+        guard case .answer(let ask, _, let lie?) = truth.move else {
+            return
+        }
+        for guise in self.worlds.guises(of: node, in: world) {
+            var choice = truth
+            choice.move = .answer(ask: ask, variant: 0, lie: Move.FalseReport(target: lie.target, guise: guise.number))
+            choice.step = .answer(look: look, lie: Choice.FalseReport(node: node, seen: guise.seen))
+            self.choices.append(choice)
+        }
+    }
+
+    /// What happens in the world is tried where somebody would see it; in between nobody can tell when it happened.
+    private mutating func addChanges(
+        _ range: Range<Int>,
+        seenBy readNodes: UInt16,
+        _ price: UInt16,
+        _ state: SearchState,
+        _ place: Place
+    ) {
+        for index in range {
+            let change = self.worlds.changes[index]
+            guard change.seenBy & readNodes != 0 else {
+                continue
+            }
+            // What changes nothing that can still matter has not happened.
+            guard change.findings >= 0 || self.worlds.settled(change.world, place.keeping) != state.world else {
+                continue
+            }
+            self.choices.append(
+                Choice(
+                    move: change.move,
+                    price: price,
+                    world: change.world,
+                    findings: change.findings,
+                    step: .stay
+                )
+            )
+        }
+    }
+}

@@ -1,0 +1,461 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The search's share of the states: those whose runs fall to it by their fingerprint.
+///
+/// A state is two numbers. Behind one is a desk, the machine with all that it waits for; behind the other a world. What can happen to a
+/// desk is drafted once (``EnabledTransitions``), what can happen to a world is worked out once (``ClusterStateTable``), and what the machine makes of an
+/// event is asked of it once for each desk and event (`edges`, `answers`). From then on a step of the search looks numbers up. A step that
+/// leads to another part's run becomes a letter to it, and between two steps of the search letters are exchanged (``FrontierBatch``).
+struct SearchShard: Sendable {
+    /// One thing that can happen in a state, without references.
+    struct Choice: Sendable {
+        enum Step: Sendable {
+            case stay
+            case edge(Int)
+            case answer(look: Int, lie: FalseReport?)
+        }
+
+        struct FalseReport: Sendable {
+            var node: Int
+            var seen: UInt16
+        }
+
+        var move: Move
+        /// The luck that is spent after it.
+        var price: UInt16
+        var world: UInt32
+        var findings: Int32
+        var step: Step
+    }
+
+    /// What is known of a desk.
+    struct Place: Sendable {
+        var drafts: Range<Int>
+        var looks: Int
+        var edges: Int
+        var readNodes: UInt16
+        /// Whether a later step can tell in which order brokers and quorum nodes changed.
+        var ordersKafka: Bool
+        /// What of the world can still matter to it.
+        var keeping: Int
+        var isOver: Bool
+    }
+
+    private struct Next: Sendable {
+        var state: SearchState
+        var price: UInt16
+        var choice: UInt16
+    }
+
+    let setting: SearchSetting
+    var maker: EventMaker
+    /// Which of the parts it is, of how many.
+    let number: Int
+    let partCount: Int
+    private(set) var desks: [RunSearchState] = []
+    private var numbers: [StateFingerprint: UInt32] = [:]
+    private(set) var places: ContiguousArray<Place> = []
+    private(set) var drafts: ContiguousArray<EnabledTransitions.Draft> = []
+    private(set) var looks: ContiguousArray<EnabledTransitions.Look> = []
+    /// Where a move leads: a desk's number with ``marked`` and ``foreign``.
+    private var edges: ContiguousArray<UInt32> = []
+    private var answers = AnswerTable()
+    /// By question and by what can be seen of the world: the number of what the run can make of it.
+    private var shown = AnswerTable()
+    /// The numbers of what runs can make of answers, and those of questions.
+    private var digests: [StateFingerprint: UInt32] = [:]
+    private var questions: [EnabledTransitions.Question: UInt32] = [:]
+    private var findingsOfEdges: [Int: [Finding]] = [:]
+    private var findingsOfAnswers: [StateFingerprint: [Finding]] = [:]
+    var worlds: ClusterStateTable
+    var mail: FrontierOutbox
+    private(set) var store = StateStore<SearchState>()
+    var queue = SearchQueue()
+    var choices: ContiguousArray<Choice> = []
+    private var nexts: ContiguousArray<Next> = []
+    private var seenSteps: Set<StepKey> = []
+    private var seenActs: Set<StepKey> = []
+    private(set) var transitions = 0
+    private(set) var violations: [Property: Explorer.Violation] = [:]
+    private(set) var reached: Set<StepName> = []
+    /// Steps of which an act was decided, and those around them.
+    private(set) var acting: Set<StepName> = []
+    private(set) var decisions = Decisions()
+    private(set) var outcomes: Set<RunOutcome> = []
+    private(set) var ending = Explorer.Ending.complete
+    private(set) var machineSteps = 0
+    /// How many states were expanded, by all the bad luck that they take.
+    ///
+    /// Others were come to with less before their turn.
+    private(set) var statesByLuck: [Int] = []
+
+    private static let unknown = AnswerTable.unknown
+    /// Something is wrong with the move.
+    private static let marked: UInt32 = 1 << 31
+    /// The number is that of a desk of another part, in the order in which they were met here.
+    private static let foreign: UInt32 = 1 << 30
+
+    init(_ setting: SearchSetting, number: Int, of partCount: Int) {
+        self.setting = setting
+        self.maker = EventMaker(setting)
+        self.number = number
+        self.partCount = partCount
+        self.worlds = ClusterStateTable(setting)
+        self.mail = FrontierOutbox(partCount)
+    }
+
+    // MARK: Search
+
+    mutating func begin(with desk: RunSearchState, in worlds: [AbstractCluster]) {
+        let first = self.intern(desk)
+        guard first & Self.foreign == 0 else {
+            return
+        }
+        for world in worlds {
+            let place = self.store.count * self.partCount + self.number
+            let state = self.state(first, self.worlds.number(of: world))
+            // What is not well when it begins counts as a step: of two ways, the one that needs less of it is shown.
+            self.add(state, price: 0, parent: place, choice: 0, depth: self.setting.rules.unwell(in: world))
+        }
+    }
+
+    /// So many states are expanded between two looks at the memory.
+    private static let patience = 4_096
+
+    /// Expands all of its states that take so much luck and so many steps.
+    mutating func expand(_ layer: SearchQueue.Layer, while mayGoOn: () -> Bool) {
+        guard self.queue.next == layer else {
+            return
+        }
+        // All parts together are held against the limit after each layer; one alone must not go beyond it in a single one.
+        let limit = min(self.setting.assumptions.stateLimit, StateStore<SearchState>.stateLimit / self.partCount)
+        for (position, index) in self.queue.takeNext().enumerated() {
+            guard self.store.count < limit else {
+                self.ending = .stateLimit
+                return
+            }
+            guard position % Self.patience != 0 || mayGoOn() else {
+                self.ending = .memoryLimit
+                return
+            }
+            self.expand(Int(index), layer)
+        }
+    }
+
+    private mutating func expand(_ index: Int, _ layer: SearchQueue.Layer) {
+        let state = self.store.key(at: index)
+        let price = self.store.price(at: index)
+        if price != 0, self.setting.assumptions.isReduced,
+            self.store.contains(state, where: { $0 != price && FaultBudget.isCovered($0, price) })
+        {
+            // It was come to with less luck since: what follows from that is all that follows from this.
+            return
+        }
+        while self.statesByLuck.count <= layer.luck {
+            self.statesByLuck.append(0)
+        }
+        self.statesByLuck[layer.luck] += 1
+        self.fill(from: state, price)
+        if self.choices.isEmpty, !self.places[Int(state.desk)].isOver {
+            let finding = Finding(property: .everyPathEnds, text: "nothing can happen any more")
+            self.record([finding], index, 0, price: price, layer)
+        }
+        precondition(self.choices.count <= StateStore<SearchState>.choiceLimit, "a desk waits for too many answers")
+        self.transitions += self.choices.count
+        self.nexts.removeAll(keepingCapacity: true)
+        let place = index * self.partCount + self.number
+        for choice in self.choices.indices {
+            let price = self.choices[choice].price
+            let desk = self.follow(self.choices[choice], from: state, index, choice, layer)
+            let world = self.choices[choice].world
+            if desk & Self.foreign != 0 {
+                let stranger = desk & ~Self.foreign
+                self.mail.post(to: stranger, world, self.worlds[world], parent: place, price: price, choice)
+            } else {
+                let next = self.state(desk, world)
+                self.store.warm(next)
+                self.nexts.append(Next(state: next, price: price, choice: UInt16(choice)))
+            }
+        }
+        for next in self.nexts {
+            self.add(next.state, price: next.price, parent: place, choice: Int(next.choice), depth: layer.depth + 1)
+        }
+    }
+
+    /// A desk in what of the world can still matter to it.
+    private mutating func state(_ desk: UInt32, _ world: UInt32) -> SearchState {
+        let keeping = self.places[Int(desk)].keeping
+        return SearchState(desk: desk, world: self.worlds.settled(world, keeping))
+    }
+
+    private mutating func add(_ state: SearchState, price: UInt16, parent: Int, choice: Int, depth: Int) {
+        let isReduced = self.setting.assumptions.isReduced
+        let index = self.store.add(state, price: price, parent: parent, choice: choice) { old, new in
+            isReduced ? FaultBudget.isCovered(old, new) : old == new
+        }
+        if let index {
+            self.queue.add(index, SearchQueue.Layer(luck: FaultBudget.total(price), depth: depth))
+        }
+    }
+
+    /// Takes in what another part has found for this one.
+    mutating func receive(_ mail: FrontierBatch, from other: Int, depth: Int) {
+        for (fingerprint, desk) in mail.desks {
+            let number = self.numbers[fingerprint] ?? self.take(desk, fingerprint)
+            self.mail.know(number, from: other)
+        }
+        for world in mail.worlds {
+            self.mail.know(world: self.worlds.number(of: world), from: other)
+        }
+        for letter in mail.letters {
+            let (desk, world) = self.mail.read(letter, from: other)
+            let parent = Int(letter.parent)
+            self.add(
+                self.state(desk, world),
+                price: letter.price,
+                parent: parent,
+                choice: Int(letter.choice),
+                depth: depth
+            )
+        }
+    }
+
+    private mutating func record(
+        _ findings: [Finding],
+        _ state: Int,
+        _ choice: Int,
+        price: UInt16,
+        _ layer: SearchQueue.Layer
+    ) {
+        let weight = SearchQueue.Layer(luck: FaultBudget.total(price), depth: layer.depth)
+        for finding in findings {
+            if let known = self.violations[finding.property], known.weight <= weight {
+                continue
+            }
+            self.violations[finding.property] = Explorer.Violation(
+                property: finding.property,
+                text: finding.text,
+                state: state * self.partCount + self.number,
+                choice: choice,
+                weight: weight
+            )
+        }
+    }
+
+    // MARK: Steps
+
+    /// - Returns: the desk that it leads to, with ``foreign`` when it is another part's.
+    private mutating func follow(
+        _ choice: Choice,
+        from state: SearchState,
+        _ index: Int,
+        _ number: Int,
+        _ layer: SearchQueue.Layer
+    ) -> UInt32 {
+        if choice.findings >= 0 {
+            self.record(self.worlds.findings[Int(choice.findings)], index, number, price: choice.price, layer)
+        }
+        if choice.price & FaultBudget.faultsAndLies == 0, !self.setting.harm.properties.isEmpty {
+            let findings = self.setting.harm.findings(
+                of: choice.move,
+                asks: self.desks[Int(state.desk)].asks,
+                in: self.worlds[state.world]
+            )
+            self.record(findings, index, number, price: choice.price, layer)
+        }
+        switch choice.step {
+        case .stay: return state.desk
+        case .edge(let edge):
+            if self.setting.judgesTruth, case .began(let ask) = choice.move {
+                let findings = self.truthFindings(state.desk, ask, self.worlds[choice.world])
+                self.record(findings, index, number, price: choice.price, layer)
+            }
+            var step = self.edges[edge]
+            if step == Self.unknown {
+                step = self.walk(choice.move, from: state) { $0.findingsOfEdges[edge] = $1 }
+                self.edges[edge] = step
+            }
+            if step & Self.marked != 0 {
+                self.record(self.findingsOfEdges[edge] ?? [], index, number, price: choice.price, layer)
+            }
+            return step & ~Self.marked
+        case .answer(let look, let lie):
+            let key = self.key(of: choice.move, at: state, look, lie)
+            var step = self.answers.step(for: key)
+            if step == Self.unknown {
+                step = self.walk(choice.move, from: state) { $0.findingsOfAnswers[key] = $1 }
+                self.answers.set(step, for: key)
+            }
+            if step & Self.marked != 0 {
+                self.record(self.findingsOfAnswers[key] ?? [], index, number, price: choice.price, layer)
+            }
+            return step & ~Self.marked
+        }
+    }
+
+    /// All that tells one answer from another: the desk, which of its questions is answered, and what the run can make of the reports.
+    private mutating func key(
+        of move: Move,
+        at state: SearchState,
+        _ look: Int,
+        _ lie: Choice.FalseReport?
+    ) -> StateFingerprint {
+        guard case .answer(let ask, let variant, _) = move else {
+            preconditionFailure("only looks are answered")
+        }
+        let view = self.view(of: self.worlds[state.world], variant, self.looks[look], lie)
+        var shown = self.shown.step(for: view)
+        if shown == Self.unknown {
+            // Many worlds look the same to a run. That is worked out once for each question and view, whichever desk asks.
+            let digest = self.setting.assumptions.isReduced ? self.digest(of: move, at: state) : view
+            shown = self.digests[digest] ?? UInt32(self.digests.count)
+            self.digests[digest] = shown
+            self.shown.set(shown, for: view)
+        }
+        var key = StateFingerprint()
+        key.mix(UInt64(state.desk) << 32 | UInt64(ask))
+        key.mix(UInt64(shown))
+        return key
+    }
+
+    /// What of the world is in the answer to a question.
+    private func view(
+        of world: AbstractCluster,
+        _ variant: Int,
+        _ look: EnabledTransitions.Look,
+        _ lie: Choice.FalseReport?
+    ) -> StateFingerprint {
+        var nodes = world.nodes
+        var view = StateFingerprint()
+        view.mix(UInt64(look.question) << 32 | UInt64(variant))
+        if let lie {
+            if look.isShared {
+                view.mix(UInt64(lie.node + 1) << 16 | UInt64(lie.seen))
+            } else {
+                nodes[lie.node] = lie.seen
+            }
+        }
+        let words = unsafeBitCast(look.seen(of: nodes), to: SIMD4<UInt64>.self)
+        for word in 0..<4 {
+            view.mix(words[word])
+        }
+        return view
+    }
+
+    /// What the run can make of the answer.
+    private mutating func digest(of move: Move, at state: SearchState) -> StateFingerprint {
+        let desk = self.desks[Int(state.desk)]
+        guard case .answer(_, let reports) = self.maker.event(for: move, at: desk, self.worlds[state.world]) else {
+            preconditionFailure("only looks are answered")
+        }
+        return self.setting.view.digest(of: reports, from: desk.machine.ahead(self.setting.view))
+    }
+
+    /// Asks the machine what comes of the move.
+    private mutating func walk(
+        _ move: Move,
+        from state: SearchState,
+        keep: (inout SearchShard, [Finding]) -> Void
+    ) -> UInt32 {
+        var desk = self.desks[Int(state.desk)]
+        let event = self.maker.event(for: move, at: desk, self.worlds[state.world])
+        do {
+            try desk.handle(event, self.setting.properties)
+        } catch {
+            preconditionFailure("the verifier gave the machine an event that cannot be: \(error.message)")
+        }
+        self.machineSteps += 1
+        self.observe(desk)
+        let number = self.intern(desk)
+        guard !desk.findings.isEmpty else {
+            return number
+        }
+        keep(&self, desk.findings)
+        return number | Self.marked
+    }
+
+    private func truthFindings(_ desk: UInt32, _ ask: Int, _ world: AbstractCluster) -> [Finding] {
+        guard case .act(let act) = self.desks[Int(desk)].asks[ask] else {
+            return []
+        }
+        let machine = self.desks[Int(desk)].machine
+        return self.setting.properties.truthFindings(act, machine, self.setting.rules, world)
+    }
+
+    private mutating func intern(_ desk: RunSearchState) -> UInt32 {
+        let fingerprint = self.setting.fingerprint(of: desk)
+        if let number = self.numbers[fingerprint] {
+            return number
+        }
+        let owner = Int(fingerprint.high >> 32) % self.partCount
+        guard owner != self.number else {
+            return self.take(desk, fingerprint)
+        }
+        var kept = desk
+        kept.settle()
+        let number = self.mail.introduce(kept, fingerprint, to: owner) | Self.foreign
+        self.numbers[fingerprint] = number
+        return number
+    }
+
+    private mutating func take(_ desk: RunSearchState, _ fingerprint: StateFingerprint) -> UInt32 {
+        let number = UInt32(self.desks.count)
+        precondition(number < Self.foreign, "a run cannot be in so many states")
+        self.numbers[fingerprint] = number
+        var desk = desk
+        desk.settle()
+        for case .look(_, let order) in desk.asks where self.setting.oracle.isCutShort(order) {
+            self.decisions.cutShort.formUnion(
+                desk.machine.stepsUnderWay.suffix(1).map(self.setting.properties.places.step)
+            )
+        }
+        self.decisions.doubted.formUnion(desk.machine.doubts.map(\.step.stepName))
+        let card = EnabledTransitions(of: desk, self.setting)
+        let place = Place(
+            drafts: self.drafts.count..<self.drafts.count + card.drafts.count,
+            looks: self.looks.count,
+            edges: self.edges.count,
+            readNodes: card.readNodes,
+            ordersKafka: card.ordersKafka,
+            keeping: self.worlds.keeping(card.keeps),
+            isOver: card.outcome != nil
+        )
+        self.desks.append(desk)
+        self.places.append(place)
+        self.drafts.append(contentsOf: card.drafts)
+        for (var look, question) in zip(card.looks, card.questions) {
+            look.question = self.questions[question] ?? UInt32(self.questions.count)
+            self.questions[question] = look.question
+            self.looks.append(look)
+        }
+        self.edges.append(contentsOf: repeatElement(Self.unknown, count: card.slots))
+        return number
+    }
+
+    private mutating func observe(_ desk: RunSearchState) {
+        let places = self.setting.properties.places
+        for note in desk.notes {
+            self.decisions.take(note, places)
+            if case .entered(let key, _, _) = note, self.seenSteps.insert(key).inserted {
+                self.reached.insert(places.step(key))
+            }
+        }
+        for case .act(let act) in desk.asks where self.seenActs.insert(act.step).inserted {
+            self.acting.formUnion(places.steps(act.step) + [places.step(act.step)])
+            if act.step.isUndo {
+                self.decisions.undone.insert(places.step(act.step))
+            }
+            if act.isBesideTheNode(in: self.setting.binding.inventory) {
+                self.decisions.otherServices.formUnion(act.services(in: self.setting.binding.inventory).map(\.name))
+            }
+        }
+        if let outcome = desk.outcome {
+            self.outcomes.insert(outcome)
+        }
+    }
+}

@@ -1,0 +1,257 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+internal import Foundation
+internal import Glibc
+
+extension LabCluster {
+    /// Builds a cluster and returns when it serves its znodes.
+    ///
+    /// What was begun is taken down again when anything fails, and when the task is cancelled. `progress` is told one
+    /// line for each thing that was reached.
+    package static func up(
+        _ options: LabOptions,
+        progress: @escaping @Sendable (String) -> Void = { _ in }
+    ) async throws(LabError) -> LabCluster {
+        try options.validate()
+        var options = options
+        if let setup = options.kafka, let home = setup.home {
+            options.kafka?.home = try KafkaDistribution.check(home, for: setup.mode)
+            // Up to eight JVMs start at once.
+            options.startTimeout *= 2
+        }
+        let programs = try options.programs.resolved(needsZooKeeper: options.kafka?.mode ?? .zookeeper == .zookeeper)
+        let layout = Layout(folder: options.folder)
+        try layout.claim()
+        do throws(LabError) {
+            return try await Self.build(options, programs: programs, layout: layout, progress: progress)
+        } catch {
+            // The reason for the failure matters more than a failure to clean up after it.
+            _ = try? await Self.down(folder: options.folder)
+            throw error
+        }
+    }
+
+    private static func build(
+        _ options: LabOptions,
+        programs: Programs,
+        layout: Layout,
+        progress: @escaping @Sendable (String) -> Void
+    ) async throws(LabError) -> LabCluster {
+        var record = try Self.plan(options)
+        progress("hosts on 127.0.\(record.network).x, everything in \(layout.folder)")
+        let texts = HostConfiguration(layout: layout, options: options, programs: programs, record: record)
+        try texts.writeHosts()
+        try await texts.writeKafka()
+        try Files.write(
+            layout.serviceCommand,
+            ServiceCommand.text(layout: layout, programs: programs, hasRealKafka: record.setup.isReal),
+            mode: 0o700
+        )
+        let cluster = try LabCluster(layout: layout, record: record)
+
+        record = try await cluster.startHosts(programs)
+        let keyed = HostConfiguration(layout: layout, options: options, programs: programs, record: record)
+        try Files.write(layout.knownHosts, keyed.knownHosts)
+        try Files.write(layout.sshConfiguration, keyed.sshClient)
+        let tree = record.expectedTree
+        if !record.members.isEmpty {
+            progress("started \(record.members.count) ZooKeepers and \(record.hosts.count) sshd")
+            try await cluster.waitUntilAnswering(cluster.members, serving: true, within: options.startTimeout)
+            let leader = try await cluster.write(tree, within: options.startTimeout)
+            progress("\(leader.name) leads; wrote \(tree.count) znodes")
+        }
+        // A broker exits if it starts without a quorum, so the brokers start last.
+        try await cluster.startKafka(within: options.startTimeout, progress: progress)
+        record.znodeCount = tree.count
+        record.treeDigest = tree.digest
+        try record.write(to: layout)
+        let engine = EngineConfiguration(layout: layout, record: record, unixUser: UnixUser.current.name)
+        try Files.write(layout.configuration, engine.text)
+        progress("started \(record.brokers.count) brokers; the configuration is \(layout.configuration)")
+        // A write is done when a majority has it. The others have it a moment later, and a member that is broken off
+        // before that moment would be a survivor without the last znodes.
+        let complete = try LabCluster(layout: layout, record: record)
+        try await complete.waitUntilHealthy(within: options.startTimeout)
+        return complete
+    }
+
+    private static func plan(_ options: LabOptions) throws(LabError) -> LabRecord {
+        let network = try LoopbackNetwork.choose(
+            for: options.folder,
+            members: options.members,
+            brokers: options.brokers,
+            hasKafkaSetup: options.kafka != nil,
+            ports: options.ports
+        )
+        let setup = options.kafka ?? KafkaSetup()
+        let controllers = (1...3).map { number in
+            let address = LoopbackNetwork.controllerAddress(number, network: network)
+            return LabRecord.Host(name: "controller\(number)", number: 10 + number, address: address)
+        }
+        let client = LabRecord.Host(
+            name: LabRecord.clientName,
+            number: 1,
+            address: LoopbackNetwork.clientAddress(network: network)
+        )
+        return LabRecord(
+            createdAt: Date(),
+            clusterID: setup.isReal
+                ? ZnodeTree.kafkaClusterID(seed: options.seed) : ZnodeTree.clusterID(seed: options.seed),
+            seed: options.seed,
+            network: network,
+            ports: options.ports,
+            loginUser: UnixUser.current.name,
+            separatesLogs: options.separatesLogs,
+            createsMissingDatabase: options.createsMissingDatabase,
+            members: (1...options.members).prefix(setup.mode == .zookeeper ? options.members : 0).map { number in
+                let address = LoopbackNetwork.memberAddress(number, network: network)
+                return LabRecord.Host(name: "zk\(number)", number: number, address: address)
+            },
+            brokers: (0..<options.brokers).map { index in
+                let address = LoopbackNetwork.brokerAddress(index + 1, network: network)
+                return LabRecord.Host(name: "kafka\(index + 1)", number: index + 1, address: address)
+            },
+            znodeCount: 0,
+            treeDigest: "",
+            kafka: options.kafka,
+            controllerHosts: setup.mode == .kraft ? controllers : nil,
+            client: setup.isReal ? client : nil
+        )
+    }
+
+    /// Starts ZooKeeper and the SSH servers, and returns the record with the public host keys.
+    ///
+    /// The slow part is three Java machines that start; everything else happens meanwhile.
+    private func startHosts(_ programs: Programs) async throws(LabError) -> LabRecord {
+        async let zooKeepers: Void = self.require(.zookeeper, "start", on: self.record.members)
+        do {
+            let record = try await self.startSSH(programs)
+            try await zooKeepers
+            return record
+        } catch {
+            throw (error as? LabError) ?? LabError(.couldNotStart, "\(error)")
+        }
+    }
+
+    /// Makes all keys, starts all SSH servers, and returns the record with the public host keys.
+    private func startSSH(_ programs: Programs) async throws(LabError) -> LabRecord {
+        if UnixUser.current.isRoot {
+            // Where sshd confines the part of itself that speaks to strangers; Debian makes it at boot.
+            mkdir("/run/sshd", 0o755)
+        }
+        let keys =
+            self.record.hosts.map { (self.layout.host($0.name).hostKey, $0.name) }
+            + [(self.layout.identity, "selfheal-lab")]
+        try await Concurrently.forEach(keys) { (path, comment) async throws(LabError) in
+            try await ChildProcess.succeed(
+                [programs.sshKeygen, "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", path],
+                doing: "making the key '\(path)'"
+            )
+        }
+        var record = self.record
+        record.members = try record.members.map { (host) throws(LabError) in try self.withKey(host) }
+        record.brokers = try record.brokers.map { (host) throws(LabError) in try self.withKey(host) }
+        record.controllerHosts = try record.controllerHosts?.map { (host) throws(LabError) in
+            try self.withKey(host)
+        }
+        record.client = try record.client.map { (host) throws(LabError) in try self.withKey(host) }
+        try await self.require(.sshd, "start", on: record.hosts)
+        return record
+    }
+
+    private func withKey(_ host: LabRecord.Host) throws(LabError) -> LabRecord.Host {
+        let path = self.layout.host(host.name).hostKey + ".pub"
+        let words = (Files.readText(path) ?? "").split(whereSeparator: \.isWhitespace)
+        guard words.count >= 2 else {
+            throw LabError(.file, "'\(path)' holds no key")
+        }
+        var host = host
+        host.hostKey = "\(words[0]) \(words[1])"
+        return host
+    }
+
+    /// Writes the znodes through the leader, and returns who that was.
+    ///
+    /// On a busy machine the members may lose sight of each other and choose another leader in the middle of it: then what is there already is
+    /// left as it is.
+    private func write(
+        _ tree: ZnodeTree,
+        within limit: Duration
+    ) async throws(LabError) -> LabRecord.Host {
+        var leader: LabRecord.Host?
+        try await Waiting.until("a leader takes the znodes", within: limit) { () async -> Waiting.Look in
+            leader = await self.leader()
+            guard let leader else {
+                return .notYet("none of the members leads; their logs are in \(self.layout.hosts)/*/log")
+            }
+            do throws(LabError) {
+                try await self.client(of: leader).write(tree)
+                return .done
+            } catch {
+                return .notYet(error.message)
+            }
+        }
+        guard let leader else {
+            throw LabError(.timedOut, "none of the members leads")
+        }
+        return leader
+    }
+}
+
+extension HostConfiguration {
+    /// Makes each host's folders and everything in them that needs no key.
+    fileprivate func writeHosts() throws(LabError) {
+        try Files.makeFolder(self.layout.hosts)
+        try Files.makeFolder(self.layout.serviceFolder)
+        for host in self.record.hosts {
+            let folder = self.layout.host(host.name)
+            try Files.makeFolder(folder.folder)
+            for path in folder.all {
+                try Files.makeFolder(path)
+            }
+            try Files.write(folder.sshdConfiguration, self.sshd(for: host))
+            try Files.write(folder.daemon(.sshd), self.sshdDaemon(for: host))
+        }
+        for member in self.record.members {
+            let folder = self.layout.host(member.name)
+            let logs = self.record.separatesLogs ? folder.separateLogs : folder.data
+            try Files.makeFolder(logs)
+            try Files.write("\(folder.data)/myid", "\(member.number)\n")
+            if self.options.createsMissingDatabase == false {
+                // The members of a new ensemble have to be told that an empty disk is right, this once.
+                try Files.write("\(logs)/initialize", "")
+            }
+            try Files.write(folder.zooKeeperConfiguration, self.zooKeeper(for: member))
+            try Files.write(folder.loggingConfiguration, self.logging(for: member))
+            try Files.write(folder.daemon(.zookeeper), self.zooKeeperDaemon(for: member))
+        }
+    }
+
+    /// Makes the log directories, and the files that start the Kafka servers or their stand-ins.
+    fileprivate func writeKafka() async throws(LabError) {
+        if let setup = self.record.kafka {
+            try Files.write(self.layout.loginCommand, HostLogin.script(layout: self.layout), mode: 0o700)
+            try Files.write(
+                "\(self.layout.serviceFolder)/systemctl",
+                HostLogin.systemctl(layout: self.layout),
+                mode: 0o700
+            )
+            for broker in self.record.brokers {
+                for path in setup.logPaths.map({ "\(self.layout.host(broker.name).folder)/\($0)" }) {
+                    try Files.makeFolder(path)
+                    if let size = setup.diskSize {
+                        try await LogDisks.mount(path, mebibytes: size)
+                    }
+                }
+            }
+        }
+        if let home = self.record.setup.home {
+            try KafkaConfiguration(layout: self.layout, record: self.record, home: home, java: self.programs.java)
+                .write()
+        } else {
+            try StandInConfiguration(layout: self.layout, record: self.record, command: self.options.standInCommand)
+                .write()
+        }
+    }
+}

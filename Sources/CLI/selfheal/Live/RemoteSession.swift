@@ -1,0 +1,172 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import Dispatch
+import Glibc
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import Synchronization
+
+/// A run that the daemon of the store carries out, looked on at from here.
+///
+/// It is the daemon's run: whatever becomes of this process, it goes on.
+final class RemoteSession: Sendable {
+    private let configuration: SelfhealConfiguration
+    private let line: OperatorClient
+    private let printer: ProgressPrinter
+    /// The run as its events have left it, once it has begun.
+    private let machine: Mutex<RunMachine?> = Mutex(nil)
+
+    init(_ configuration: SelfhealConfiguration, isQuiet: Bool) {
+        self.configuration = configuration
+        self.line = OperatorClient(configuration: configuration) { Terminal.say($0) }
+        self.printer = ProgressPrinter(isQuiet: isQuiet)
+    }
+
+    /// What has to end with the looking on.
+    private struct ViewerTasks {
+        var interrupts: [any DispatchSourceSignal] = []
+        var asking: Task<Void, Never>?
+
+        func leave() {
+            for interrupt in self.interrupts {
+                interrupt.cancel()
+            }
+            self.asking?.cancel()
+        }
+    }
+
+    /// Whether a daemon has the store: nobody else can say why something starts.
+    func isWatched() async -> Bool {
+        (try? await self.line.send(.why(runbook: nil)))?.isDone ?? false
+    }
+
+    /// Hands the run to whoever watches the store, and looks on until its end; returns when nobody watches, and nothing was done.
+    ///
+    /// - Throws: the exit status that the run came to.
+    func handOver(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
+        let order = ManualRunOrder(
+            plan: binding.plan,
+            parameters: binding.parameters,
+            secrets: binding.secrets,
+            source: source,
+            isAnyway: isAnyway
+        )
+        var company = ViewerTasks()
+        defer { company.leave() }
+        var isTaken = true
+        do {
+            let isThere = try await self.line.follow(.carryOut(order)) { news in
+                isTaken = try self.hear(news, &company)
+                return isTaken
+            }
+            guard isThere, isTaken else {
+                return
+            }
+            let hint = "'selfheal show \(self.run)'"
+            Terminal.say(
+                "the daemon tells no more, because this terminal was too slow; run \(self.run) goes on: \(hint)"
+            )
+            throw ExitCode.weFailed
+        } catch let code as ExitCode {
+            throw code
+        } catch {
+            Terminal.say(EngineError(describing: error).message)
+            if self.machine.withLock({ $0 != nil }) {
+                Terminal.say("run \(self.run) is in the store, and the next 'selfheal serve' goes on with it")
+            }
+            throw ExitCode.weFailed
+        }
+    }
+
+    /// Says whether the engine takes runs at all.
+    private func hear(_ news: RunProgress, _ company: inout ViewerTasks) throws -> Bool {
+        switch news {
+        case .began(let binding, let freeze):
+            self.began(binding, freeze)
+            company.interrupts = self.listenForInterrupts(binding.run)
+            company.asking = self.approvals(of: binding.run).start()
+        case .happened(let kind, let moment, let body):
+            try self.happened(EventRecord(kind: kind, at: moment, body: Array(body.utf8)))
+        case .printed(let effect, let isError, let text):
+            self.printer.printed(CommandOutput(effect: effect, isError: isError, text: text), in: self.run)
+        case .ended(let outcome, let doubt):
+            Terminal.endPrompt()
+            try self.end(outcome, doubt)
+        case .stopped(let reason):
+            Terminal.endPrompt()
+            Terminal.say("run \(self.run) stops where it is, and a person has to look: \(reason)")
+            throw ExitCode.weFailed
+        case .refused(let refusal):
+            guard refusal.kind != .takesNone else {
+                return false
+            }
+            Terminal.say(refusal.text)
+            if let help = refusal.help {
+                Terminal.say("help: \(help)")
+            }
+            throw refusal.kind == .askedWrongly ? ExitCode.askedWrongly : ExitCode.answerIsNo
+        }
+        return true
+    }
+
+    private var run: RunID {
+        self.machine.withLock { $0?.binding.run } ?? "none"
+    }
+
+    // MARK: News
+
+    private func began(_ binding: RunBinding, _ freeze: String?) {
+        self.machine.withLock { $0 = RunMachine(binding: binding) }
+        Terminal.say("run \(binding.run): \(binding.plan.title)")
+        Terminal.say("the daemon carries it out: Ctrl-C cancels it, and without this terminal it goes on")
+        if let freeze {
+            Terminal.say("\(freeze); nothing that changes the world is sent until 'selfheal unfreeze'")
+        }
+    }
+
+    /// What follows from an event the same machine finds out here as there.
+    private func happened(_ record: EventRecord) throws {
+        let event = try RunEvent(record)
+        let effects = try self.machine.withLock { try $0?.handle(event) } ?? []
+        self.printer.happened(event, in: self.run)
+        for effect in effects {
+            self.printer.decided(effect, at: event.moment, in: self.run)
+        }
+    }
+
+    private func end(_ outcome: RunOutcome, _ doubt: String?) throws -> Never {
+        Terminal.output("\(self.run) \(outcome.rawValue)")
+        Terminal.say("'selfheal show \(self.run)' tells what was done")
+        if let doubt {
+            Terminal.say(doubt)
+        }
+        throw outcome == .succeeded || outcome == .notNeeded ? ExitCode.success : ExitCode.answerIsNo
+    }
+
+    // MARK: People
+
+    private func approvals(of run: RunID) -> TerminalApprovals {
+        TerminalApprovals(
+            run: run,
+            person: OperatorService(configuration: self.configuration).person(unixUser: UnixUser.current),
+            gates: { self.machine.withLock { $0?.openGates.map(\.gate) ?? [] } },
+            answer: { try await self.line.send($0) }
+        )
+    }
+
+    /// The first Ctrl-C cancels the run, the second looks away; so does SIGTERM.
+    private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
+        Interrupts.listen {
+            let answer = try? await self.line.send(.cancel(run: run.text, because: "Ctrl-C"))
+            return "\(answer?.text ?? "the run cannot be cancelled now"); Ctrl-C again looks away"
+        } leave: {
+            "run \(run) goes on: 'selfheal show \(run)' tells how, 'selfheal cancel \(run)' ends it"
+        }
+    }
+}

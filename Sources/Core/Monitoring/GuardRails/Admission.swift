@@ -1,0 +1,255 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// Decides whether the guard rails allow an action of one run.
+///
+/// The live engine, the simulator and the dry run all follow the same steps: announce the action in the ``ChangeLedger``, carry out its
+/// ``checks(for:)``, call ``admit(_:given:ledger:)``, and call ``finish(_:wasSent:at:ledger:)`` whether or not the action was sent.
+package struct Admission: Sendable {
+    /// The probes that must run right before an action.
+    package struct Checks: Hashable, Sendable {
+        /// The voters to ask directly, by the kind of their quorum.
+        package var voters: [QuorumKind: [NodeName]] = [:]
+        /// The nodes to ask through their monitors.
+        package var monitored: [NodeName] = []
+        /// The brokers whose port shows whether they run.
+        package var ports: [NodeName] = []
+        /// The brokers for which to count the partitions that need them.
+        package var brokers: [NodeName] = []
+
+        package static let portQuestion = ProbeRequest.Question.tcp(port: "broker")
+
+        package var isEmpty: Bool {
+            self == Checks()
+        }
+    }
+
+    /// The results of ``Checks``.
+    package struct Observations: Sendable {
+        package var voters: [QuorumKind: [ProbeReport]] = [:]
+        package var monitored: [ProbeReport] = []
+        package var ports: [ProbeReport] = []
+        /// The number of partitions that would refuse writes without each broker; no entry if that is unknown.
+        package var partitionsKept: [NodeName: Int] = [:]
+
+        package init() {}
+    }
+
+    /// Everything outside the run that the decision depends on.
+    package struct Evidence: Sendable {
+        package var now: Instant
+        /// The configured blast-radius limits.
+        ///
+        /// They may change while a run is in progress.
+        package var limits: BlastRadiusLimits
+        /// `nil` skips the rules that need probes.
+        ///
+        /// Only a preview may do that, and it must say so.
+        package var observations: Observations?
+        /// The refusal that a freeze causes, or `nil` without a freeze.
+        package var freeze: String?
+        /// The reason why the daemon's own connectivity is suspect, or `nil`.
+        package var blindness: String?
+
+        package init(now: Instant, limits: BlastRadiusLimits, observations: Observations?) {
+            self.now = now
+            self.limits = limits
+            self.observations = observations
+        }
+    }
+
+    package let inventory: Inventory
+    /// A trigger started the run, and no approver agreed to heal a mass failure.
+    package let isUnattended: Bool
+    private let isForMassFailure: Bool
+    private let panicThreshold: Int
+    /// The number of actions that changed each target, including those in progress.
+    private var changed: [NodeName: Int] = [:]
+    private var hasActed = false
+
+    /// - Parameters:
+    ///   - binding: The run.
+    ///   - isUnattended: Whether the panic threshold and the default blast-radius limits apply.
+    ///   - panicThreshold: The configured threshold, in percent.
+    ///   - earlier: The changes that the run made before it was resumed.
+    package init(_ binding: RunBinding, isUnattended: Bool, panicThreshold: Int, after earlier: [Action] = []) {
+        self.inventory = binding.inventory
+        self.isUnattended = isUnattended
+        self.isForMassFailure = binding.plan.isForMassFailure
+        self.panicThreshold = panicThreshold
+        self.hasActed = !earlier.isEmpty
+        for target in earlier.compactMap({ $0.changedTarget(in: binding.inventory) }) {
+            self.changed[target] = 1
+        }
+    }
+
+    /// The limits that apply to this run.
+    package func limits(_ configured: BlastRadiusLimits) -> BlastRadiusLimits {
+        self.isUnattended ? configured.unattended : configured
+    }
+
+    // MARK: Checks
+
+    private struct Rules {
+        var quorum: QuorumMargin?
+        var lostQuorum: LostQuorumRule?
+        var peers: PeerGroupMargin?
+        var keepsPartitions: Bool
+    }
+
+    private func rules(for act: Action, on node: Node) -> Rules {
+        Rules(
+            quorum: QuorumMargin(taking: node, in: self.inventory),
+            lostQuorum: self.isForMassFailure ? nil : LostQuorumRule(for: act, on: node, in: self.inventory),
+            peers: self.isUnattended
+                ? PeerGroupMargin(taking: node, in: self.inventory, threshold: self.panicThreshold) : nil,
+            keepsPartitions: node.hasPartitionMonitor || node.isBroker && self.isUnattended
+        )
+    }
+
+    package func checks(for act: Action) -> Checks {
+        var checks = Checks()
+        var monitored: Set<NodeName> = []
+        for node in act.effectClass.takesDown ? act.changedNodes(in: self.inventory) : [] {
+            let rules = self.rules(for: act, on: node)
+            if let margin = rules.quorum {
+                checks.voters[margin.kind] = margin.voters
+                monitored.formUnion(margin.voters)
+            }
+            if let rule = rules.lostQuorum {
+                checks.voters[rule.kind] = rule.voters
+                checks.ports.append(node.name)
+            }
+            monitored.formUnion(rules.peers?.company ?? [])
+            if rules.keepsPartitions {
+                checks.brokers.append(node.name)
+            }
+        }
+        checks.monitored = monitored.sorted()
+        return checks
+    }
+
+    // MARK: Decision
+
+    /// Counts the action against the blast-radius limits and returns `nil`, or returns the reason why it must not be sent.
+    package mutating func admit(
+        _ ticket: inout ChangeLedger.Ticket,
+        given evidence: Evidence,
+        ledger: inout ChangeLedger
+    ) -> String? {
+        guard ticket.act.effectClass.changesTheWorld else {
+            return nil
+        }
+        let target = ticket.act.changedTarget(in: self.inventory)
+        let refusal =
+            evidence.observations.flatMap { self.availabilityRefusal(ticket, $0) }
+            ?? target.flatMap { self.blastRadiusRefusal($0, evidence, ledger) }
+            ?? evidence.freeze
+            ?? self.blindnessRefusal(ticket.act.effectClass, evidence.blindness)
+        if refusal == nil, let target {
+            self.changed[target, default: 0] += 1
+            ledger.count(&ticket, changing: target, at: evidence.now)
+        }
+        return refusal
+    }
+
+    /// Ends an announced action.
+    ///
+    /// An action that was never sent does not count as a change.
+    package mutating func finish(
+        _ ticket: ChangeLedger.Ticket,
+        wasSent: Bool,
+        at moment: Instant,
+        ledger: inout ChangeLedger
+    ) {
+        ledger.close(ticket, wasSent: wasSent, at: moment)
+        self.hasActed = self.hasActed || wasSent && ticket.act.effectClass.changesTheWorld
+        if !wasSent, let target = ticket.counted?.target {
+            let left = (self.changed[target] ?? 1) - 1
+            self.changed[target] = left > 0 ? left : nil
+        }
+    }
+
+    private func availabilityRefusal(_ ticket: ChangeLedger.Ticket, _ seen: Observations) -> String? {
+        for node in ticket.act.effectClass.takesDown ? ticket.nodes : [] {
+            let rules = self.rules(for: ticket.act, on: node)
+            let absent = ticket.absent.subtracting([node.name])
+            // A voter's own answer comes first, because its monitor may only watch a port or an exporter.
+            let direct = (rules.quorum.flatMap { seen.voters[$0.kind] } ?? []).filter {
+                $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil
+            }
+            let refusal =
+                rules.quorum?.refusal(seeing: direct + seen.monitored, besides: absent)
+                ?? rules.lostQuorum.flatMap { $0.refusal(voters: seen.voters[$0.kind] ?? [], ports: seen.ports) }
+                ?? rules.peers?.refusal(seeing: seen.monitored, besides: absent)
+            if let refusal {
+                return refusal
+            }
+            if rules.keepsPartitions,
+                let refusal = self.partitionRefusal(node, kept: seen.partitionsKept[node.name], ticket.inProgress)
+            {
+                return refusal
+            }
+        }
+        return nil
+    }
+
+    /// An unknown count refuses nothing: without a controller it is always unknown, and brokers may have to be stopped then.
+    private func partitionRefusal(_ broker: Node, kept count: Int?, _ inProgress: Set<NodeName>) -> String? {
+        if count != nil || broker.hasPartitionMonitor,
+            let other = inProgress.sorted().first(where: { $0 != broker.name && self.inventory[$0]?.isBroker ?? false })
+        {
+            return "\(other) is being taken down, and which replicas are in sync without it shows only afterwards"
+        }
+        guard let count, count > 0 else {
+            return nil
+        }
+        return
+            "without \(broker.name) there would be too few replicas in sync for writes to \(count.counted("partition")) (min.insync.replicas)"
+    }
+
+    private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ ledger: ChangeLedger) -> String? {
+        let limits = self.limits(evidence.limits)
+        if self.changed[target] == nil,
+            let refusal = limits.refusal(of: target, after: Set(self.changed.keys), in: self.inventory)
+        {
+            return refusal
+        }
+        return limits.together?.refusal(of: target, after: ledger.lastChanges, in: self.inventory, at: evidence.now)
+    }
+
+    /// While our connectivity is suspect, an unattended run changes nothing.
+    ///
+    /// It may still start what it stopped, and clean up.
+    private func blindnessRefusal(_ effect: EffectClass, _ blindness: String?) -> String? {
+        self.heedsBlindness(effect) ? blindness : nil
+    }
+
+    /// Whether ``Evidence/blindness`` can affect the decision about an action of this class.
+    package func heedsBlindness(_ effect: EffectClass) -> Bool {
+        self.isUnattended && !(self.hasActed && (effect == .starts || effect == .changes))
+    }
+}
+
+extension Node {
+    fileprivate var isBroker: Bool {
+        self.hasPartitionMonitor || self.roles.contains("kafka_broker")
+    }
+
+    /// Whether it is a broker, or a combined node, with a kafka monitor.
+    fileprivate var hasPartitionMonitor: Bool {
+        self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
+            && (self.roles.contains("kafka_broker") || !self.roles.contains(QuorumKind.kraft.rawValue))
+    }
+}
+
+extension Freeze {
+    /// The reason why an action is not sent during this freeze.
+    package var refusal: String {
+        "\(self.text); 'selfheal unfreeze' lifts it"
+    }
+}

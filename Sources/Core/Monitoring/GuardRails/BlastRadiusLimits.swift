@@ -1,0 +1,108 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// How many targets may be changed; no runbook can switch this off, and only the configuration sets it.
+package struct BlastRadiusLimits: Hashable, Sendable {
+    package var perRun: Int?
+    /// Of one rack, or of one datacenter where the rack is not known.
+    package var perDomain: Int?
+    /// What holds for all runs together, whoever started them.
+    package var together: SharedBlastRadiusLimits?
+
+    package init(perRun: Int? = nil, perDomain: Int? = nil, together: SharedBlastRadiusLimits? = nil) {
+        self.perRun = perRun
+        self.perDomain = perDomain
+        self.together = together
+    }
+
+    /// What holds for a run that nobody asked for: there is a limit, also where the configuration says none.
+    package var unattended: BlastRadiusLimits {
+        var together = self.together ?? SharedBlastRadiusLimits()
+        together.targets = together.targets ?? max(20, self.perRun ?? 0)
+        return BlastRadiusLimits(perRun: self.perRun ?? 10, perDomain: self.perDomain ?? 5, together: together)
+    }
+
+    /// What fails together with a node, as far as the configuration says.
+    package static func domain(of node: Node) -> String? {
+        let parts = [node.datacenter, node.rack].filter { !$0.isEmpty }
+        return parts.isEmpty ? nil : parts.joined(separator: "/")
+    }
+
+    /// Why one run must not change one more target, if it must not.
+    package func refusal(of target: NodeName, after touched: Set<NodeName>, in inventory: Inventory) -> String? {
+        if let most = self.perRun, touched.count >= most {
+            return
+                "this run has changed \(touched.count.counted("target")) already, and \(most) are the most for one run"
+        }
+        guard let most = self.perDomain, let domain = inventory[target].flatMap(Self.domain) else {
+            return nil
+        }
+        let alike = touched.count { inventory[$0].flatMap(Self.domain) == domain }
+        return alike < most
+            ? nil
+            : "this run has changed \(alike.counted("target")) of \(domain) already, and \(most) are the most for one failure domain"
+    }
+
+    /// For `plan`; nothing when there is no limit.
+    package var text: String? {
+        var parts = [
+            self.perRun.map { "\($0.counted("target")) for one run" },
+            self.perDomain.map { "\($0.counted("target")) of one failure domain" },
+        ].compactMap { $0 }
+        if let together = self.together {
+            parts += [
+                together.targets.map { "\($0.counted("target")) within \(together.window) by all runs together" },
+                together.perDomain.map {
+                    "\($0.counted("target")) of one failure domain within \(together.window) by all runs together"
+                },
+            ].compactMap { $0 }
+        }
+        return parts.isEmpty ? nil : "at most \(parts.joined(separator: ", ")) may be changed"
+    }
+}
+
+/// How many targets all runs together may change within a time.
+package struct SharedBlastRadiusLimits: Hashable, Sendable {
+    package var targets: Int?
+    package var perDomain: Int?
+    package var window = Milliseconds.minutes(10)
+
+    package init(targets: Int? = nil, perDomain: Int? = nil, window: Milliseconds = .minutes(10)) {
+        self.targets = targets
+        self.perDomain = perDomain
+        self.window = window
+    }
+
+    /// Why one more target must not be changed now, if it must not; `touched` says when each was last changed.
+    package func refusal(
+        of target: NodeName,
+        after touched: [NodeName: Instant],
+        in inventory: Inventory,
+        at moment: Instant
+    ) -> String? {
+        let lately = touched.filter { moment.elapsed(since: $0.value) < self.window }
+        guard lately[target] == nil else {
+            return nil
+        }
+        if let most = self.targets, lately.count >= most {
+            return self.text(lately, "", most, at: moment)
+        }
+        guard let most = self.perDomain, let domain = inventory[target].flatMap(BlastRadiusLimits.domain) else {
+            return nil
+        }
+        let alike = lately.filter { inventory[$0.key].flatMap(BlastRadiusLimits.domain) == domain }
+        return alike.count < most ? nil : self.text(alike, " of \(domain)", most, at: moment)
+    }
+
+    private func text(_ touched: [NodeName: Instant], _ place: String, _ most: Int, at moment: Instant) -> String {
+        // One more may be changed when as many are left as may be, less one.
+        let frees = touched.values.sorted().dropLast(most - 1).last ?? moment
+        let left = (frees + self.window).elapsed(since: moment).rounded
+        return
+            "all runs together have changed \(touched.count.counted("target"))\(place) within \(self.window), and \(most) are the most; "
+            + "one more may be in \(left)"
+    }
+}

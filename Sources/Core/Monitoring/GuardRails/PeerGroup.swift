@@ -1,0 +1,42 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// The nodes whose failure makes that of a runbook's own a mass failure.
+///
+/// They are those that it selects. Where it changes the world, all count that have a role of a node which it names, and all there are when it
+/// cannot be told what it is about.
+enum PeerGroup: Hashable, Sendable {
+    case fixed(Set<NodeName>)
+    /// Parameters say which.
+    case computed(Inventory)
+
+    init(of plan: Plan, parameters: [String: Fact], in inventory: Inventory) {
+        let isComputed = plan.selections.contains { $0.computedNodes?.isEmpty == false || $0.datacenter != nil }
+        self = isComputed ? .computed(inventory) : .fixed(Self.nodes(of: plan, parameters, inventory))
+    }
+
+    func nodes(of plan: Plan, parameters: @autoclosure () -> [String: Fact]) -> Set<NodeName> {
+        switch self {
+        case .fixed(let nodes): nodes
+        case .computed(let inventory): Self.nodes(of: plan, parameters(), inventory)
+        }
+    }
+
+    private static func nodes(of plan: Plan, _ parameters: [String: Fact], _ inventory: Inventory) -> Set<NodeName> {
+        let own = Set(plan.selectedNodes(parameters: parameters, in: inventory))
+        guard plan.states.contains(where: { $0.state.action.acting?.effect.changesTheWorld ?? false }) else {
+            return own
+        }
+        var naming = plan
+        naming.selections.removeAll { $0.nodes == nil }
+        let named = naming.selectedNodes(parameters: parameters, in: inventory)
+        let roles = Set(named.flatMap { inventory[$0]?.roles ?? [] })
+        let isAnybody = own.isEmpty || !naming.selections.isEmpty && roles.isEmpty
+        let others = inventory.nodes.filter { $0.monitor != nil && (isAnybody || !roles.isDisjoint(with: $0.roles)) }
+        return own.union(others.map(\.name))
+    }
+}

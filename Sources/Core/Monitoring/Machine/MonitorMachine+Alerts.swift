@@ -1,0 +1,298 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// What asks for a runbook from outside: alerts and webhooks.
+///
+/// An alert waits in line until its runbook may start for it. What holds back one subject does not hold back the next one; what holds back the
+/// runbook holds back the line. Nothing leaves the line without an answer: a run, or a sentence in the store.
+extension MonitorMachine {
+    /// Goes through what an earlier watch took in the order in which it came, and so comes to the same counts.
+    mutating func recall(_ answered: [AcceptedAlert], beside waiting: [AcceptedAlert]) {
+        let numbers = Set(answered.map(\.number))
+        for accepted in (answered + waiting).sorted(by: { $0.number < $1.number }) {
+            guard numbers.contains(accepted.number) else {
+                self.take([accepted], areNew: true)
+                continue
+            }
+            if let index = self.runbooks.firstIndex(where: { $0.name == accepted.runbook }) {
+                _ = self.callOff(by: accepted, index)
+                if let trigger = self.runbooks[index].trigger(for: accepted.alert) {
+                    _ = self.countsTooLittle(accepted, trigger, self.runbooks[index])
+                }
+            }
+        }
+    }
+
+    /// Those that are not new were counted when they came.
+    mutating func take(_ alerts: [AcceptedAlert], areNew: Bool = false) {
+        let known = Dictionary(self.strays.map { ($0.accepted.number, $0.until) }) { $1 }
+        var lost: [AcceptedAlert] = []
+        if !areNew {
+            self.strays = []
+        }
+        defer { self.tell(ofStrays: lost) }
+        for accepted in alerts {
+            let index = self.runbooks.firstIndex { $0.name == accepted.runbook }
+            let callsOff = areNew ? index.flatMap { self.callOff(by: accepted, $0) } : nil
+            guard let runbook = index.map({ self.runbooks[$0] }), let trigger = runbook.trigger(for: accepted.alert)
+            else {
+                if let callsOff {
+                    self.effects.append(.answer([accepted.number], callsOff))
+                } else {
+                    let end = known[accepted.number] ?? max(self.now, accepted.at) + Self.strayPatience
+                    self.strays.append(Stray(accepted: accepted, until: end))
+                    lost += known[accepted.number] == nil ? [accepted] : []
+                }
+                continue
+            }
+            if areNew, let text = self.countsTooLittle(accepted, trigger, runbook) {
+                self.decide(Decision(runbook: runbook.name, kind: .quiet, at: self.now, reason: text))
+                self.effects.append(.answer([accepted.number], text))
+                continue
+            }
+            let waiting = AlertQueue.Waiting(accepted: accepted, trigger: trigger, of: runbook)
+            self.alerts.append(waiting, expiringAfter: self.settings.alertExpiry)
+            if let unless = trigger.unless, let end = waiting.patientUntil, end > self.now {
+                let rest = end.elapsed(since: self.now).rounded
+                let reason = "\(self.reason(waiting)); it starts in \(rest) unless \(unless.words)"
+                self.decide(Decision(runbook: runbook.name, kind: .holding, at: self.now, reason: reason))
+            }
+        }
+    }
+
+    /// Time to mend a slip in a runbook or the configuration: what was answered is not taken again, however often it is sent.
+    private static let strayPatience = Milliseconds.minutes(60)
+
+    private mutating func tell(ofStrays lost: [AcceptedAlert]) {
+        guard let first = lost.first else {
+            return
+        }
+        let more = lost.count > 1 ? " and \(lost.count - 1) more" : ""
+        self.tell(
+            .critical,
+            first.runbook,
+            "No runbook that is watched asks any more for what waits: \(first.alert.text)\(more). "
+                + "Unless one does within \(Self.strayPatience), nothing is done for it."
+        )
+    }
+
+    mutating func giveUpStrays() {
+        let over = self.strays.filter { $0.until <= self.now }.map(\.accepted.number)
+        if !over.isEmpty {
+            self.strays.removeAll { [now = self.now] in $0.until <= now }
+            self.effects.append(.answer(over, "no runbook that is watched waits for it any more"))
+        }
+    }
+
+    /// What an alert calls off is answered; says what it did, if it is for that.
+    private mutating func callOff(by accepted: AcceptedAlert, _ index: Int) -> String? {
+        guard self.runbooks[index].isCalledOff(by: accepted.alert) else {
+            return nil
+        }
+        self.runbooks[index].hear(accepted.alert, at: accepted.at)
+        let over = self.alerts.remove(for: accepted.runbook) { waiting in
+            waiting.patientUntil.map { accepted.at <= $0 } ?? false
+                && waiting.trigger.unless?.isMet(by: accepted.alert, for: waiting.accepted.alert) ?? false
+        }
+        self.answerCalledOff(over)
+        return "it has called off what waits for it"
+    }
+
+    private mutating func answerCalledOff(_ over: [AlertQueue.Waiting]) {
+        guard let last = over.last, let unless = last.trigger.unless else {
+            return
+        }
+        let text = "'\(unless.text)' called it off within \(unless.within)"
+        let runbook = last.accepted.runbook
+        let isLast = self.alerts.isEmpty(for: runbook)
+        let reason = "\(self.reason(last)); \(text)\(isLast ? "" : "; others wait")"
+        self.decide(Decision(runbook: runbook, kind: isLast ? .quiet : .holding, at: self.now, reason: reason))
+        self.effects.append(.answer(over.map(\.accepted.number), text))
+    }
+
+    /// Why an alert that came starts nothing yet, where it takes several.
+    private mutating func countsTooLittle(
+        _ accepted: AcceptedAlert,
+        _ trigger: PlanAlert,
+        _ runbook: WatchedRunbook
+    ) -> String? {
+        guard let times = trigger.times, let place = runbook.plan.alerts?.firstIndex(of: trigger) else {
+            return nil
+        }
+        let isEnough = self.comings[runbook.name, default: OccurrenceCounter()].come(place, times, at: accepted.at)
+        let text = self.comings[runbook.name]?.text(place, times, at: accepted.at) ?? ""
+        return isEnough ? nil : "'\(trigger.text)' \(text)"
+    }
+
+    /// What was not begun need not be; whoever is at work is told.
+    mutating func resolve(_ alerts: [Alert]) {
+        let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
+        self.strays.removeAll { subjects[$0.accepted.alert.subject]?.ends(whatBegan: $0.accepted.alert.began) ?? false }
+        for waiting in self.alerts.remove(endedBy: alerts) {
+            let text = waiting.accepted.alert.text
+            let reason = "\(text) is over before anything was begun for it"
+            self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
+        }
+        self.resolveRuns(by: subjects)
+    }
+
+    /// Starts what may start, and says whether anything waits.
+    mutating func judgeAlerts(_ index: Int) -> Bool {
+        let name = self.runbooks[index].name
+        self.alertHoldUntil[name] = nil
+        guard !self.alerts.isEmpty(for: name) else {
+            return false
+        }
+        if self.runbooks[index].hasCallOffs {
+            let runbook = self.runbooks[index]
+            self.answerCalledOff(
+                self.alerts.remove(for: name) { waiting in
+                    waiting.patientUntil.map { self.now <= $0 } ?? false && runbook.isCalledOff(waiting.trigger)
+                }
+            )
+        }
+        guard self.getsAcquainted() else {
+            return true
+        }
+        let busy = Set(
+            self.runs.filter { $0.runbook == name && $0.ended == nil }.compactMap(\.subject)
+                + self.starting.keys.filter { $0.runbook == name }.compactMap(\.subject)
+        )
+        var taken = busy
+        var place = 0
+        while let (index, waiting) = self.alerts.next(for: name, from: place, at: self.now, busy: taken) {
+            let cause = GuardRails.Cause(waiting)
+            let verdict =
+                self.holdForFlaps(waiting)
+                ?? self.guardRails.verdict(on: self.runbooks[self.position(of: name)], cause, at: self.now)
+            if case .hold(let why, let until, let onlySubject) = verdict {
+                self.hold(waiting, because: why, until: until)
+                guard onlySubject else {
+                    self.alertHoldUntil[name] = until
+                    return true
+                }
+                self.alerts.rest(index, for: name, until: until)
+                place = index + 1
+                continue
+            }
+            self.alerts.remove(index, for: name)
+            place = index
+            if self.follow(verdict, waiting), let concern = waiting.concern {
+                taken.insert(concern)
+                place = self.answerTwins(of: waiting) ? 0 : place
+            }
+        }
+        self.alertHoldUntil[name] = self.alerts.wakeAt(for: name, after: self.now)
+        return !self.alerts.isEmpty(for: name)
+    }
+
+    /// What gives its runbook a node that flaps waits until that is steady.
+    private func holdForFlaps(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
+        guard !self.flaps.flapping.isEmpty else {
+            return nil
+        }
+        let values = waiting.values.values
+        let node = self.flaps.flapping.filter { name in values.contains { self.mayMean($0, name) } }.min()
+        return node.flatMap { self.flaps.text($0, self.settings) }.map {
+            .hold(because: $0, until: self.flaps.wakeAt(self.settings), onlySubject: true)
+        }
+    }
+
+    /// Whether a label has the node's name or its host, unless its port says that another node on that host is meant.
+    private func mayMean(_ label: String, _ name: NodeName) -> Bool {
+        let host = String(label.prefix { $0 != ":" })
+        guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
+            return false
+        }
+        let owner = self.inventory.nodes.first {
+            $0.host == host && $0.ports.values.contains { label == "\(host):\($0)" }
+        }
+        return owner.map { $0.name == name } ?? true
+    }
+
+    /// One run answers all alerts in line that differ only in labels which its runbook does not read; says whether there were any.
+    private mutating func answerTwins(of first: AlertQueue.Waiting) -> Bool {
+        let twins = self.alerts.remove(for: first.accepted.runbook) {
+            $0.concern == first.concern && $0.subject != first.subject && $0.trigger == first.trigger
+                && $0.trigger.kind == .alert
+        }
+        if !twins.isEmpty {
+            self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.twins =
+                Dictionary(twins.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
+            self.effects.append(
+                .answer(twins.map(\.accepted.number), "the run for \(first.accepted.alert.text) is for it, too")
+            )
+        }
+        return !twins.isEmpty
+    }
+
+    /// How often the alerts came that must come several times.
+    func alertCounts(of runbook: String) -> [String] {
+        (self.runbooks.first { $0.name == runbook }?.plan.alerts ?? []).enumerated().compactMap { place, trigger in
+            self.comings[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
+        }
+    }
+
+    /// The runbooks for which so many alerts wait that they must leave some room to others.
+    package var crowdedRunbooks: [String] {
+        self.alerts.runbooks(withMoreThan: MonitorSettings.alertReserve / 10)
+    }
+
+    private func position(of runbook: String) -> Int {
+        self.runbooks.firstIndex { $0.name == runbook } ?? 0
+    }
+
+    private mutating func hold(_ waiting: AlertQueue.Waiting, because why: String, until end: Instant?) {
+        let name = waiting.accepted.runbook
+        let reason = "\(self.reason(waiting)); \(why)"
+        self.tellThatItWaits(self.runbooks[self.position(of: name)], "'\(name)' waits although \(reason)", until: end)
+        self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
+    }
+
+    /// Says whether a start was asked for.
+    private mutating func follow(_ verdict: GuardRails.Verdict, _ waiting: AlertQueue.Waiting) -> Bool {
+        let runbook = self.runbooks[self.position(of: waiting.accepted.runbook)]
+        let reason = self.reason(waiting)
+        let because: String?
+        switch verdict {
+        case .start: because = nil
+        case .ask(let why): because = why
+        case .observe:
+            let text = "'autonomy: observe' tells people and starts nothing"
+            self.answer(waiting, .observed, "\(reason); \(text)")
+            let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
+            self.tellWhatItWouldDo(runbook, parameters ?? runbook.parameters, reason)
+            return false
+        case .refuse(let why):
+            self.answer(waiting, .refused, "\(reason); \(why)")
+            self.tellThatItIsRefused(runbook, reason, why)
+            return false
+        case .hold: preconditionFailure("whoever is held stays in line, which judgeAlerts sees to")
+        }
+        do throws(WatchedRunbook.MissingLabel) {
+            let parameters = try runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
+            guard self.launch(runbook, parameters, for: .alert(waiting), asking: because, reason) else {
+                self.effects.append(.answer([waiting.accepted.number], "people must agree, and there is nobody to ask"))
+                return false
+            }
+            return true
+        } catch {
+            self.answer(waiting, .refused, "\(reason); \(error.text)")
+            self.tellThatItIsRefused(runbook, reason, error.text)
+            return false
+        }
+    }
+
+    private mutating func answer(_ waiting: AlertQueue.Waiting, _ kind: Decision.Kind, _ reason: String) {
+        self.decide(Decision(runbook: waiting.accepted.runbook, kind: kind, at: self.now, reason: reason))
+        self.effects.append(.answer([waiting.accepted.number], reason))
+    }
+
+    private func reason(_ waiting: AlertQueue.Waiting) -> String {
+        let age = self.now.elapsed(since: waiting.accepted.at).rounded
+        return "\(waiting.accepted.alert.text) came \(age) ago"
+    }
+}

@@ -1,0 +1,53 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import RunVocabulary
+
+/// What `autonomy: observe` does in place of a run: it plans, and tells.
+extension MonitorMachine {
+    /// A message is read on a telephone.
+    private static let actsTold = 8
+    /// In a storm of alerts not each of them is worth a plan.
+    private static let planningPause = Milliseconds.seconds(1)
+
+    mutating func tellWhatItWouldDo(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
+        var text = "'\(runbook.name)' would start: \(reason). It only observes."
+        if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
+            self.plannedAt[runbook.name] = self.now
+            text += " \(self.plan(runbook, parameters))"
+        }
+        self.tell(runbook.plan.severity, runbook.name, text, .decision)
+    }
+
+    private func plan(_ runbook: WatchedRunbook, _ parameters: [String: Fact]) -> String {
+        let binding = RunBinding(
+            run: "observed",
+            plan: runbook.plan,
+            parameters: parameters,
+            inventory: self.inventory,
+            requestedBy: "selfheal"
+        )
+        let acts = PlanPreview(of: binding).steps.compactMap(\.change)
+        let more = acts.count > Self.actsTold ? ["\(acts.count - Self.actsTold) more, which 'selfheal plan' shows"] : []
+        let list = (acts.prefix(Self.actsTold) + more).joined(separator: "; ")
+        return acts.isEmpty ? "A run would change nothing." : "A run could come to \(list)."
+    }
+}
+
+extension PlanPreview.Step {
+    /// `'stop_them' (stops) on kafka1 and kafka2`; nothing for a step that changes nothing.
+    fileprivate var change: String? {
+        guard let effect = self.state.action.acting?.effect, effect.changesTheWorld, !self.isUndo else {
+            return nil
+        }
+        let place =
+            switch self.targets {
+            case .nodes(let nodes): " on \(nodes.enumeration)"
+            case .computed(_, let most, let nodes): " on at most \(most) of \(nodes.enumeration)"
+            case nil: ""
+            }
+        return "'\(self.state.step)' (\(effect.rawValue))\(place)"
+    }
+}

@@ -1,0 +1,223 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+package import RunVocabulary
+
+/// What becomes of the runs that were asked for.
+extension MonitorMachine {
+    mutating func update(_ run: RunID, _ body: (inout KnownRun) -> Void) {
+        // From the end, and where they lie: what is under way began last, and a thousand have ended before it.
+        if let index = self.runs.indices.last(where: { self.runs[$0].run == run }) {
+            body(&self.runs[index])
+        }
+    }
+
+    mutating func runBegan(_ run: RunID, _ start: Start) {
+        let beginning = self.starting.removeValue(forKey: start)
+        var triggered = KnownRun(run: run, runbook: start.runbook, began: self.now)
+        triggered.subject = start.subject
+        triggered.alert = beginning?.alert?.subject
+        triggered.alertBegan = beginning?.alert?.began ?? ""
+        triggered.twins = beginning?.twins ?? [:]
+        triggered.resolvedAlert = beginning?.resolvedAlert
+        triggered.isForCondition = beginning.map { $0.alert == nil } ?? false
+        triggered.locks = beginning?.locks ?? []
+        triggered.isAsked = beginning?.isAsked ?? false
+        triggered.parameters = triggered.isAsked ? beginning?.parameters ?? [:] : [:]
+        if let condition = beginning?.condition,
+            let index = self.runbooks.firstIndex(where: { $0.name == start.runbook })
+        {
+            self.runbooks[index].started(run, for: condition, about: start.subject, at: self.now)
+        }
+        self.remember(triggered)
+    }
+
+    /// The runs of a runbook that have not ended, whoever asked for them.
+    package func unended(of runbook: String) -> [KnownRun] {
+        self.runs.filter { $0.runbook == runbook && $0.ended == nil }
+    }
+
+    mutating func remember(_ run: KnownRun) {
+        self.runs.append(run)
+        if self.runs.count > Self.runLimit, let oldest = self.runs.firstIndex(where: { $0.ended != nil }) {
+            self.runs.remove(at: oldest)
+        }
+    }
+
+    mutating func asked(
+        for run: RunID,
+        of runbook: String,
+        by person: PersonName,
+        isAnyway: Bool,
+        locking locks: [String]
+    ) {
+        if !isAnyway, let refusal = self.guardRails.refusal(ofRunByHand: runbook) {
+            self.effects.append(.decline(run, refusal))
+            return
+        }
+        var known = KnownRun(run: run, runbook: runbook, began: self.now)
+        known.person = person
+        known.locks = locks
+        self.remember(known)
+        if self.watchedRunbooks.contains(runbook) {
+            let reason = "\(person) asked for run \(run)"
+            self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
+        }
+        self.effects.append(.carryOut(run))
+    }
+
+    /// People are agreeing that a run begins: says why it must not yet, or keeps a place for it.
+    package mutating func admit(_ run: RunID) -> String? {
+        guard let known = self.runs.last(where: { $0.run == run }) else {
+            return nil
+        }
+        if let alert = known.obsoleteAlert {
+            return "\(alert) has resolved"
+        }
+        guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
+            return known.person == nil
+                ? "'\(known.runbook)' is not watched any more, so that no guard rail can judge it" : nil
+        }
+        guard self.getsAcquainted() else {
+            return "the daemon is taking its first look at the cluster"
+        }
+        self.update(run) { ($0.isWaiting, $0.placeKeptUntil) = (true, nil) }
+        if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
+            return obstacle
+        }
+        if case .hold(let why, _, _)? = self.guardRails.holdForPlace(at: self.now, isApproved: true) {
+            self.update(run) { $0.wantsPlace = true }
+            return why
+        }
+        let end = self.now + Self.placeKeeping
+        self.update(run) { ($0.placeKeptUntil, $0.placeOfferedUntil, $0.wantsPlace) = (end, nil, false) }
+        return nil
+    }
+
+    /// Far longer than it takes to write a vote down.
+    private static let placeKeeping = Milliseconds.seconds(5)
+
+    /// Why our own connection is suspect, if it is.
+    package var blindness: String? {
+        GuardRails.blindness(self.health, of: self.schedule.nodes.count)
+    }
+
+    /// A run that began for the same condition, in this life or an earlier one, which has held ever since as far as anybody saw.
+    func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
+        firing.run
+            ?? self.runs.first { run in
+                guard run.runbook == runbook, run.isForCondition, !run.wasTold, run.subject == firing.subject else {
+                    return false
+                }
+                return run.isTakenUp
+                    ? run.ended.map { firing.since <= $0 } ?? true
+                    : firing.since + firing.trigger.holdsFor <= run.began && run.began < self.inheritedAt
+            }?.run
+    }
+
+    mutating func startFailed(_ start: Start, _ reason: String) {
+        self.starting[start] = nil
+        let runbook = start.runbook
+        self.tell(.critical, runbook, "'\(runbook)' should have started and could not: \(reason)")
+        self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
+    }
+
+    /// Once for as long as it waits: of a batch many may be in doubt together.
+    mutating func tellOfDoubt(_ run: RunID, _ message: String) {
+        if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtTold {
+            self.update(run) { $0.isDoubtTold = true }
+            self.tell(.critical, known.runbook, message)
+        }
+    }
+
+    mutating func runEnded(_ run: RunID, _ outcome: RunOutcome?) {
+        let now = self.now
+        self.update(run) { triggered in
+            triggered.ended = now
+            triggered.outcome = outcome
+        }
+        self.offerPlace()
+        guard let known = self.runs.last(where: { $0.run == run }), let outcome, outcome != .cancelled
+        else {
+            return
+        }
+        if outcome != .succeeded, outcome != .notNeeded,
+            let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
+            case .hold(let why, _, _)? = self.guardRails.holdForFailures(runbook, at: now)
+        {
+            self.tell(.critical, known.runbook, "'\(known.runbook)' does not start by itself for now: \(why).")
+        }
+        self.planToSeeWhetherItHelped(run)
+    }
+
+    /// Whoever was turned away for want of a place has the first claim to the one that is free.
+    mutating func offerPlace() {
+        guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil }),
+            self.guardRails.holdForPlace(at: self.now) == nil
+        else {
+            return
+        }
+        self.runs[index].wantsPlace = false
+        self.runs[index].placeOfferedUntil = self.now + Self.placeOffer
+        let run = self.runs[index]
+        self.tell(
+            .warning,
+            run.runbook,
+            "A place is free, and is kept for \(Self.placeOffer): approve run \(run.run) again."
+        )
+    }
+
+    private static let placeOffer = Milliseconds.minutes(2)
+
+    mutating func planToSeeWhetherItHelped(_ run: RunID) {
+        guard let known = self.runs.last(where: { $0.run == run }), let outcome = known.outcome, outcome != .cancelled
+        else {
+            return
+        }
+        // By then every node has been looked at often enough to change one's mind.
+        let looks = max(self.settings.downAfter, self.settings.upAfter) + 1
+        let subject = known.isForCondition ? known.subject : nil
+        self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
+            run: run,
+            outcome: outcome,
+            ended: known.last,
+            at: self.now + self.settings.every * looks + self.settings.timeout
+        )
+    }
+
+    mutating func seeWhetherItHelped() {
+        guard !self.afterwards.isEmpty else {
+            return
+        }
+        for (start, after) in self.afterwards.sorted(by: { $0.value.run.text < $1.value.run.text })
+        where after.at <= self.now {
+            self.afterwards[start] = nil
+            let name = start.runbook
+            // What came after the run was none of its business.
+            guard let runbook = self.runbooks.first(where: { $0.name == name }),
+                let holding = runbook.holding.first(where: { $0.subject == start.subject }),
+                holding.since <= after.ended || holding.run == after.run
+            else {
+                continue
+            }
+            let span = self.now.elapsed(since: holding.since).rounded
+            let text =
+                "ended \(after.outcome.rawValue), and '\(holding.trigger.condition.text)' still holds, since \(span) ago"
+            self.tell(
+                .critical,
+                name,
+                "Run \(after.run) of '\(name)' \(text). It is not started again for that."
+            )
+            // No news for the log, which has the message; whoever asks why hears more than that it was started.
+            let decision = runbook.decision(
+                .refused,
+                at: self.now,
+                "run \(after.run) \(text); it is not started again for that"
+            )
+            self.decisions[name] = decision
+            self.history.add(decision)
+        }
+    }
+}

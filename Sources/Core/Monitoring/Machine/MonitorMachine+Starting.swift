@@ -1,0 +1,132 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// What follows from a verdict of the guard rails on a condition that has fired.
+extension MonitorMachine {
+    /// Acts upon the first that need not wait: one subject that rests holds up no other.
+    mutating func judgeFirings(_ index: Int) {
+        let runbook = self.runbooks[index]
+        let verdicts = runbook.firings.map {
+            ($0, self.guardRails.verdict(on: runbook, GuardRails.Cause($0), at: self.now))
+        }
+        let free = verdicts.first {
+            if case .hold = $1 { self.runAlreadyHealing(runbook.name, $0) != nil } else { true }
+        }
+        guard let (firing, verdict) = free ?? verdicts.first else {
+            return
+        }
+        let held = self.now.elapsed(since: firing.since).rounded
+        let given = firing.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
+        let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago\(given)"
+        if free != nil {
+            self.runbooks[index].spend(firing.place)
+            self.holdUntil[runbook.name] = nil
+        }
+        if let run = self.runAlreadyHealing(runbook.name, firing) {
+            self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
+            self.runbooks[index].started(run, for: firing.name, about: firing.subject, at: self.now)
+            self.planToSeeWhetherItHelped(run)
+        } else {
+            self.follow(verdict, on: firing, of: runbook, reason)
+        }
+    }
+
+    private mutating func follow(
+        _ verdict: GuardRails.Verdict,
+        on firing: WatchedRunbook.Firing,
+        of runbook: WatchedRunbook,
+        _ reason: String
+    ) {
+        let parameters = runbook.parameters.merging(firing.parameters) { $1 }
+        switch verdict {
+        case .start: _ = self.launch(runbook, parameters, for: .condition(firing), asking: nil, reason)
+        case .ask(let why): _ = self.launch(runbook, parameters, for: .condition(firing), asking: why, reason)
+        case .observe:
+            self.decide(
+                runbook.decision(
+                    .observed,
+                    at: self.now,
+                    "\(reason); 'autonomy: observe' tells people and starts nothing"
+                )
+            )
+            self.tellWhatItWouldDo(runbook, parameters, reason)
+        case .refuse(let why):
+            self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(why)"))
+            self.tellThatItIsRefused(runbook, reason, why)
+        case .hold(let why, let until, _):
+            self.holdUntil[runbook.name] = until
+            self.tellThatItWaits(runbook, "'\(runbook.name)' waits although \(reason): \(why)", until: until)
+            self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
+        }
+    }
+
+    enum Requester {
+        case condition(WatchedRunbook.Firing)
+        case alert(AlertQueue.Waiting)
+    }
+
+    /// Asks for a start, unless people must agree first and there is nobody to ask.
+    mutating func launch(
+        _ runbook: WatchedRunbook,
+        _ parameters: [String: Fact],
+        for asker: Requester,
+        asking why: String?,
+        _ reason: String
+    ) -> Bool {
+        let (subject, waiting, condition): (String?, AlertQueue.Waiting?, String?) =
+            switch asker {
+            case .condition(let firing): (firing.subject, nil, firing.name)
+            case .alert(let waiting): (waiting.concern, waiting, nil)
+            }
+        var plan = runbook.plan
+        if let why {
+            guard !self.settings.askFrom.isEmpty else {
+                let obstacle =
+                    "people must agree (\(why)), and the configuration names nobody to ask ('watch: { ask: { from: [role:on_call] } }')"
+                self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
+                self.tellThatItIsRefused(runbook, reason, obstacle)
+                return false
+            }
+            // How many are down when people agree, nobody knows yet.
+            plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
+                self.settings.askFrom,
+                for: self.settings.askFor,
+                telling: self.settings.channels,
+                because: "May '\(plan.title)' start? \(reason). \(self.troubles(of: runbook))Why you are asked: \(why)."
+            )
+        }
+        self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
+            alert: waiting?.accepted.alert,
+            condition: condition,
+            parameters: parameters,
+            locks: runbook.plan.locks.map(\.name),
+            isAsked: why != nil
+        )
+        let asked = why.map { "; people are asked first: \($0)" } ?? ""
+        self.decide(runbook.decision(.started, at: self.now, reason + asked))
+        self.effects.append(
+            .start(
+                Launch(
+                    plan: plan,
+                    parameters: parameters,
+                    reason: reason,
+                    alert: waiting?.accepted,
+                    subject: subject
+                )
+            )
+        )
+        return true
+    }
+
+    /// Which of the runbook's nodes do not serve or cannot be seen, in a sentence each; empty where all serve.
+    private func troubles(of runbook: WatchedRunbook) -> String {
+        func sentence(_ words: String, _ health: HealthModel.Health) -> String {
+            let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()
+            return nodes.isEmpty ? "" : "\(words): \(nodes.enumeration). "
+        }
+        return sentence("Not serving", .down) + sentence("Cannot be seen", .unknown)
+    }
+}

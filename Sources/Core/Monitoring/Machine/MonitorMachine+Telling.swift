@@ -1,0 +1,100 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunPlan
+import RunVocabulary
+
+/// What people are told, and how often.
+extension MonitorMachine {
+    mutating func tell(
+        _ severity: Severity,
+        _ runbook: String?,
+        _ message: String,
+        _ weight: NotificationRateLimiter.Weight? = nil,
+        on topic: String? = nil
+    ) {
+        let weight = weight ?? (severity == .critical ? .critical : .usual)
+        var notice = MonitorNotice(severity: severity, runbook: runbook, message: message)
+        guard let message = self.voice.say(message, weight, on: topic, at: self.now) else {
+            self.effects.append(.note(.untold(notice)))
+            return
+        }
+        notice.message = message
+        self.effects.append(.tell(notice))
+    }
+
+    /// Says so when it begins, and again where it takes long and nobody knows until when; before the decision is taken down.
+    mutating func tellThatItWaits(_ runbook: WatchedRunbook, _ message: String, until end: Instant?) {
+        let isNew = self.decisions[runbook.name]?.kind != .held
+        if self.tellings.waits(runbook.name, isNew: isNew, isOpen: end == nil, at: self.now) {
+            self.tell(runbook.plan.severity, runbook.name, message, .decision, on: "\(runbook.name) waits")
+        }
+    }
+
+    mutating func tellThatItIsRefused(_ runbook: WatchedRunbook, _ reason: String, _ why: String) {
+        self.tell(
+            .critical,
+            runbook.name,
+            "'\(runbook.name)' does not start although \(reason): \(why)",
+            .decision,
+            on: "\(runbook.name) is refused"
+        )
+    }
+
+    /// Of so many runbooks the reasons are told one by one.
+    private static let silencesShown = 5
+
+    /// A trigger that cannot be told for longer than it must hold is told to people: nothing starts for it, and it may be the outage that it is there for.
+    ///
+    /// One cause often silences several runbooks, so there is one message for all of them. Where most nodes cannot be seen, or one flaps, people know.
+    mutating func tellWhatCannotBeTold() {
+        let isDue = self.runbooks.indices.contains { index in
+            self.runbooks[index].silences.dueAt.map { $0 <= self.now } ?? false && self.mayTell(self.runbooks[index])
+        }
+        guard isDue, !self.wasBlind else {
+            return
+        }
+        var texts: [String] = []
+        var severity = Severity.info
+        for index in self.runbooks.indices {
+            let runbook = self.runbooks[index]
+            guard let silence = runbook.silence, self.mayTell(runbook) else {
+                continue
+            }
+            let span = self.now.elapsed(since: silence.since).rounded
+            texts.append("'\(runbook.name)' (whether '\(silence.condition)' holds, for \(span): \(silence.reason))")
+            severity = runbook.plan.severity.rank < severity.rank ? runbook.plan.severity : severity
+            self.runbooks[index].silences.tell()
+            self.tellings.toldOfSilence(runbook.name, at: self.now)
+        }
+        let more = texts.count > Self.silencesShown ? " and \(texts.count - Self.silencesShown) more" : ""
+        let list = texts.prefix(Self.silencesShown).joined(separator: ", ")
+        self.tell(severity, nil, "Nobody can tell whether these must start, and so they do not: \(list)\(more).")
+    }
+
+    private func mayTell(_ runbook: WatchedRunbook) -> Bool {
+        self.tellings.mayTellOfSilence(runbook.name, at: self.now)
+            && self.flaps.flapping.isDisjoint(with: runbook.scope)
+    }
+
+    mutating func sayWhetherWeSee() {
+        let isBlind = GuardRails.isBlind(self.health, of: self.schedule.nodes.count)
+        guard isBlind != self.wasBlind else {
+            return
+        }
+        self.wasBlind = isBlind
+        if isBlind {
+            let unseen = self.health.count(.unknown)
+            self.effects.append(.note(.blind(unseen: unseen, of: self.schedule.nodes.count)))
+            self.tell(
+                .critical,
+                nil,
+                "\(unseen) of \(self.schedule.nodes.count) nodes cannot be seen. The trouble may be our own connection: nothing is started until more "
+                    + "of them answer."
+            )
+        } else {
+            self.effects.append(.note(.sighted))
+            self.tell(.info, nil, "More than half of the nodes can be seen again.")
+        }
+    }
+}

@@ -1,0 +1,46 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// What an act does to the process that makes its node a member or a broker, for the worlds that are pretended.
+extension Action {
+    private static let serviceOfRole = [
+        "zookeeper": "zookeeper", "kafka_broker": "kafka", "kraft_controller": "kafka_controller",
+    ]
+
+    /// The services of which it is a command, as the inventory spells them, and which.
+    package func services(in inventory: Inventory) -> [(name: String, verb: ServiceVerb)] {
+        guard case .arguments(let words) = self.command, let node = self.target.flatMap({ inventory[$0] }) else {
+            return []
+        }
+        return (node.services + inventory.services).flatMap { service in
+            ServiceVerb.allCases.filter { inventory.command(of: service.name, $0, on: node) == words }.map {
+                (service.name, $0)
+            }
+        }
+    }
+
+    /// Whether it starts or stops another service than the node's own: `zookeeper` on a member, `kafka` on a broker.
+    ///
+    /// Where the node's own has another name, nobody can tell, and every service counts as that; so does one with a like name.
+    package func isBesideTheNode(in inventory: Inventory) -> Bool {
+        guard [.starts, .stops, .restarts].contains(self.effectClass), let node = self.target.flatMap({ inventory[$0] })
+        else {
+            return false
+        }
+        let own = node.roles.compactMap { Self.serviceOfRole[$0] }.filter { name in
+            (node.services + inventory.services).contains { $0.name == name }
+        }
+        guard !own.isEmpty, own.count == node.roles.count else {
+            return false
+        }
+        let names = self.services(in: inventory).map(\.name)
+        return !names.isEmpty && !names.contains { name in own.contains { name.contains($0) || $0.contains(name) } }
+    }
+
+    package func effectOnNode(in inventory: Inventory) -> EffectClass {
+        self.isBesideTheNode(in: inventory) ? .changes : self.effectClass
+    }
+}

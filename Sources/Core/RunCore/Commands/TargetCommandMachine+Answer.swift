@@ -1,0 +1,73 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+
+/// What expressions see of a target.
+extension TargetCommandMachine {
+    /// What expressions see of this target.
+    func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
+        guard !step.planned.isRequest else {
+            return self.answer
+        }
+        let result = CommandResult(
+            outcome: self.outcome,
+            report: self.report,
+            attempts: self.attempt,
+            problem: self.reason
+        )
+        return NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
+    }
+
+    /// What expressions see of a request.
+    private var answer: CELValue {
+        let isAnswered: Bool
+        var status = CELValue.unknown(CELUnknown("it was not answered"))
+        if case .exited(let number) = self.report?.value.ending, number > 0 {
+            status = .int(Int64(number))
+            isAnswered = true
+        } else {
+            isAnswered = false
+        }
+        let body = self.report?.value.standardOutput ?? ""
+        var json = CELValue.unknown(CELUnknown(isAnswered ? "the answer is no JSON" : "it was not answered"))
+        if self.report?.value.isOutputCut ?? false {
+            json = .unknown(CELUnknown("the answer is too long to be kept whole"))
+        } else if isAnswered, let parsed = try? JSON(parsing: Array(body.utf8)) {
+            json = CELValue(parsed)
+        }
+        var text = CELValue.string(body)
+        if self.report?.value.isAssumed ?? false {
+            text = .unknown(CELUnknown(CommandReport.assumedReason))
+            (status, json) = (text, text)
+        }
+        return .record(
+            CELRecord(
+                ResultTypes.request.name,
+                fields: [
+                    .init("outcome", .string(self.outcome?.rawValue ?? "")),
+                    .init("succeeded", .bool(self.outcome == .succeeded)), .init("status", status),
+                    .init("body", text), .init("json", json), .init("attempts", .int(Int64(self.attempt))),
+                    .init("problem", .string(self.reason ?? "")),
+                ]
+            )
+        )
+    }
+}
+
+extension CELValue {
+    /// A JSON value as expressions see it.
+    init(_ json: JSON) {
+        switch json {
+        case .null: self = .null
+        case .bool(let bool): self = .bool(bool)
+        case .int(let int): self = .int(int)
+        case .double(let double): self = .double(double)
+        case .string(let string): self = .string(string)
+        case .array(let elements): self = .list(elements.map { CELValue($0) })
+        case .object(let members): self = .map(CELMap(strings: members.map { ($0.name, CELValue($0.value)) }))
+        }
+    }
+}

@@ -1,0 +1,73 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunVocabulary
+
+/// What the verifier reads.
+extension TargetCommandMachine {
+    /// The act of which it does not know yet whether it happened, and may ask again.
+    var actInDoubt: EffectID? {
+        switch self.phase {
+        case .undecided(let act, _): act.value.effect
+        case .proving(let proof, _), .betweenProofs(let proof, _): proof.doubt == nil ? nil : proof.act.value.effect
+        case .idle, .queued, .checking, .acting, .resting, .over, .leftAlone: nil
+        }
+    }
+
+    /// Reasons are left out: they are for readers.
+    func mix(
+        into fingerprint: inout StateFingerprint,
+        _ live: PlanRelevance.Live,
+        areResultsRead: Bool,
+        mayBeUndone: Bool
+    ) {
+        fingerprint.mix(self.target?.text ?? "")
+        fingerprint.mix(self.isStopping)
+        if mayBeUndone, self.outcome != .succeeded {
+            fingerprint.mix(self.wasDone)
+        }
+        if !self.isOver {
+            fingerprint.mix(UInt64(self.attempt - self.unsent))
+        }
+        if areResultsRead {
+            fingerprint.mix(self.report?.value)
+            fingerprint.mix(live.fields.contains("attempts") ? UInt64(self.attempt) : 0)
+            fingerprint.mix(live.fields.contains("problem") ? self.reason ?? "" : "")
+        }
+        switch self.phase {
+        case .idle: fingerprint.mix(0)
+        case .checking: fingerprint.mix(1)
+        case .acting(_, let hasBegun):
+            fingerprint.mix(hasBegun ? 2 : 3)
+            fingerprint.mix(self.isInquiring)
+        case .proving(let proof, _):
+            fingerprint.mix(4)
+            fingerprint.mix(proof.doubt)
+        case .betweenProofs(let proof, _):
+            fingerprint.mix(5)
+            fingerprint.mix(proof.doubt)
+            fingerprint.mix(proof.isKnown)
+        case .resting: fingerprint.mix(6)
+        case .undecided(_, let doubt):
+            fingerprint.mix(7)
+            fingerprint.mix(doubt)
+            fingerprint.mix(self.isInquiring)
+        case .over(let outcome, _):
+            fingerprint.mix(8)
+            fingerprint.mix(outcome.rawValue)
+        case .queued: fingerprint.mix(9)
+        case .leftAlone: fingerprint.mix(10)
+        }
+    }
+
+    /// When the proof of what was done is given up, while it rests between two looks.
+    var givesUpAt: Instant? {
+        if case .betweenProofs(let proof, _) = self.phase { proof.until } else { nil }
+    }
+}
+
+extension StateFingerprint {
+    fileprivate mutating func mix(_ doubt: TargetCommandMachine.Doubt?) {
+        self.mix(doubt.map { $0.mayStillRun ? 2 : 1 } ?? 0 as UInt64)
+    }
+}

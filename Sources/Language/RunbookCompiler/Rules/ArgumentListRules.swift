@@ -1,0 +1,111 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunbookLanguage
+import RunbookSource
+
+/// Lists of words that were written as if a shell read them.
+enum ArgumentListRules {
+    static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
+        if case .command(let words)? = act.syntax.command { self.writtenForShell(words) } else { [] }
+    }
+
+    static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
+        regions.flatMap(\.probing).flatMap(\.probedCommands).filter { $0.first?.text.hasPrefix("#!") != true }.flatMap(
+            self.writtenForShell
+        )
+    }
+
+    /// A list of words is handed to the program as it is: nothing splits a word at its blanks, and nothing makes a pipe of a '|'.
+    private static func writtenForShell(_ words: [TemplateSyntax]) -> [Diagnostic] {
+        guard let first = words.first else {
+            return []
+        }
+        if first.text.utf8.contains(UInt8(ascii: " ")), first.cel?.soleLiteral != nil {
+            let split = first.text.split(separator: " ").map(String.init)
+            return [
+                .advice(
+                    Diagnostic.Code(407),
+                    "'\(first.text)' is taken for the name of one program",
+                    at: first.span,
+                    help: split.contains(where: self.isOperator)
+                        ? "write it as a 'script:'" : "write each word for itself: [\(split.joined(separator: ", "))]"
+                )
+            ]
+        }
+        if let variable = words.first(where: { self.isVariable($0.text) }), !self.takesOperators(words[...]) {
+            return [
+                .advice(
+                    Diagnostic.Code(407),
+                    "'\(first.text)' gets '\(variable.text)' as it stands, because no shell puts a value in its place",
+                    at: variable.span,
+                    help: "write ${{ … }} for a value of the runbook, or the whole as a 'script:'"
+                )
+            ]
+        }
+        if self.takesFiles.contains(KnownCommand.program(first.text)),
+            let pattern = words.dropFirst().first(where: { $0.text.utf8.contains(UInt8(ascii: "*")) })
+        {
+            return [
+                .advice(
+                    Diagnostic.Code(407),
+                    "'\(first.text)' gets '\(pattern.text)' as it stands, because no shell looks for such files",
+                    at: pattern.span,
+                    help: "write the whole as a 'script:', or name the files"
+                )
+            ]
+        }
+        guard let index = words.indices.dropFirst().first(where: { self.isOperator(words[$0].text) }),
+            !self.takesOperators(words[..<index])
+        else {
+            return []
+        }
+        return [
+            .advice(
+                Diagnostic.Code(407),
+                "'\(first.text)' gets '\(words[index].text)' as a word, because no shell reads the command",
+                at: words[index].span,
+                help: "write the whole as a 'script:', or as [sh, -c, \"…\"]"
+            )
+        ]
+    }
+
+    /// Programs whose arguments are files, and that read no pattern themselves.
+    private static let takesFiles: Set<String> = [
+        "cat", "chgrp", "chmod", "chown", "cp", "du", "gunzip", "gzip", "head", "ls", "mv", "rm", "stat", "tail",
+        "touch",
+        "truncate", "wc", "xz", "zstd",
+    ]
+
+    private static let operators: Set<String> = ["|", "||", "&&", ">", ">>", "<", "2>&1", "2>/dev/null", ">/dev/null"]
+
+    /// `$NAME` or `${NAME}`.
+    private static func isVariable(_ word: String) -> Bool {
+        guard word.utf8.first == UInt8(ascii: "$") else {
+            return false
+        }
+        let name = word.dropFirst().drop { $0 == "{" }.prefix { $0 != "}" }
+        return !name.isEmpty && name.allSatisfy { $0.isASCII && ($0.isUppercase || $0.isNumber || $0 == "_") }
+    }
+
+    /// Most words are told apart by their first letter.
+    private static func isOperator(_ word: String) -> Bool {
+        switch word.utf8.first {
+        case UInt8(ascii: "|"), UInt8(ascii: "&"), UInt8(ascii: ">"), UInt8(ascii: "<"), UInt8(ascii: "2"):
+            self.operators.contains(word)
+        default: false
+        }
+    }
+
+    /// Programs to which such a word can mean something.
+    private static let readers: Set<String> = [
+        "expr", "test", "[", "printf", "echo", "grep", "egrep", "awk", "sed", "jq", "tr", "find", "logger",
+    ]
+
+    /// Whether the words before an operator are waiting for one: `test 1 ">" 0`, or `cut -d "|"`.
+    private static func takesOperators(_ words: ArraySlice<TemplateSyntax>) -> Bool {
+        let isValue = words.last.map { $0.text.utf8.count == 2 && $0.text.hasPrefix("-") } ?? false
+        return isValue || words.contains { self.readers.contains(KnownCommand.program($0.text)) }
+    }
+}

@@ -1,0 +1,225 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+import RunbookLanguage
+import RunbookSource
+
+private typealias Code = Diagnostic.Code
+
+/// What is easily forgotten: whom a symptom points at, what must be undone, what a restart destroys.
+enum CommonMistakeRules {
+    static func check(_ act: RuleRegion.Action, in region: RuleRegion) -> [Diagnostic] {
+        self.reporter(act, region)
+    }
+
+    static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+        regions.flatMap { self.withoutEvidence($0, regions, rules) } + self.leftBehind(regions, rules)
+            + self.massFailure(regions, rules)
+            + self.idleUndo(regions, rules)
+    }
+
+    // MARK: Symptoms
+
+    /// Who reports partitions with too few replicas is well; the replica that is missing lies elsewhere.
+    private static func reporter(_ act: RuleRegion.Action, _ region: RuleRegion) -> [Diagnostic] {
+        guard act.effect.takesDown || act.effect == .starts else {
+            return []
+        }
+        let targets = act.syntax.targets?.nodes
+        var elements: ExpressionSyntax?
+        if let loop = region.loop, let name = loop.syntax.name?.value, targets?.cel?.freeNames.contains(name) == true {
+            elements = loop.syntax.elements
+        }
+        func aboutReplicas(_ expression: ExpressionSyntax?) -> ExpressionSyntax? {
+            expression?.cel?.text.holds(".under_replicated") == true ? expression : nil
+        }
+        guard let place = aboutReplicas(targets) ?? aboutReplicas(act.step.when) ?? aboutReplicas(elements),
+            place.cel?.text.holds(".target") == true || place.cel?.text.holds("target.") == true
+        else {
+            return []
+        }
+        return [
+            .advice(
+                Code(434),
+                "'\(act.step.name.value)' acts on the brokers that report missing replicas, and those are the healthy ones",
+                at: place.span,
+                help: "choose the broker that does not answer: results.filter(r, !r.answered)"
+            )
+        ]
+    }
+
+    /// A restart wipes away what could have told why it was needed.
+    private static func withoutEvidence(
+        _ region: RuleRegion,
+        _ regions: [RuleRegion],
+        _ rules: LintRules
+    ) -> [Diagnostic] {
+        guard rules.startsByItself, region.effects.contains(.restarts) else {
+            return []
+        }
+        let restarts = region.acts.filter { act in
+            act.effect == .restarts && !rules.hasWarned(of: act.step)
+        }
+        guard !restarts.isEmpty else {
+            return []
+        }
+        // In a loop or a branch, the look may have been taken by a step outside.
+        let isAlone = region.loop == nil && region.branch == nil
+        let unseen = isAlone ? region.reachable { region.steps[$0].keepsEvidence } : nil
+        let isKept = !isAlone && regions.contains { $0.steps.contains { $0.keepsEvidence } }
+        return restarts.filter { unseen?.contains($0.index) ?? !isKept }.map { act in
+            .advice(
+                Code(436),
+                "'\(act.step.name.value)' restarts before anything was kept of what went wrong",
+                at: act.step.name.span,
+                help:
+                    "probe before it, or collect logs and a thread dump with a 'run' of effect: reads and a short timeout"
+            )
+        }
+    }
+
+    // MARK: What must be undone
+
+    /// What one command begins, and what ends it.
+    private static let pairs: [(begins: StaticString, ends: [StaticString], what: String)] = [
+        ("--throttle", ["--verify", "--delete-config"], "the throttle"),
+        ("replication.throttled.rate=", ["--delete-config"], "the throttle"),
+        ("pause_sampling", ["resume_sampling"], "the pause of Cruise Control's sampling"),
+        ("disable_self_healing_for", ["enable_self_healing_for"], "the stop of Cruise Control's self-healing"),
+        ("pause-reconciliation=true", ["pause-reconciliation-", "pause-reconciliation=false"], "the operator's pause"),
+        ("kubectl cordon", ["kubectl uncordon"], "the cordon"),
+        ("amtool silence add", ["amtool silence expire"], "the silence"),
+        ("snapshot.trust.empty=true", ["snapshot.trust.empty=false", "sed -i"], "the trust in an empty snapshot"),
+    ]
+
+    static let marks = pairs.map(\.begins)
+
+    private static func leftBehind(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+        let acts = regions.flatMap { $0.acts.filter(\.isMarked) }
+        guard !acts.isEmpty else {
+            return []
+        }
+        let ending = (rules.syntax.finally ?? []).map(\.allCommands).joined(separator: "\n")
+        var found: [Diagnostic] = []
+        for pair in self.pairs {
+            guard let act = acts.first(where: { $0.holds(pair.begins) }),
+                !rules.hasWarned(of: act.step)
+            else {
+                continue
+            }
+            let undoing = act.step.undo.map(\.allCommands).joined(separator: "\n")
+            let isEnded = pair.ends.contains { end in
+                ending.holds(end) || act.typed.holds(end) || undoing.holds(end) && rules.plan.undoesOnFailure == true
+            }
+            guard !isEnded else {
+                continue
+            }
+            found.append(
+                .advice(
+                    Code(428),
+                    "\(pair.what) that '\(act.step.name.value)' sets stays when the run ends half way",
+                    at: act.step.name.span,
+                    help: "take it away in 'finally:', which is walked on every exit: \(pair.ends[0])"
+                )
+            )
+        }
+        return found
+    }
+
+    /// What says how it is undone, in a runbook that undoes nothing.
+    private static func idleUndo(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+        if rules.plan.undoesOnFailure == true, let place = rules.syntax.onFailure?.undoKey,
+            !rules.plan.regions.contains(where: { $0.states.contains { $0.undo != nil } })
+        {
+            return [
+                .advice(
+                    Code(450),
+                    "'on_failure' undoes what was done, and no step says how",
+                    at: place,
+                    help: "give the steps that change something an 'undo', or take 'undo: true' out"
+                )
+            ]
+        }
+        // Undoing comes before both, and once.
+        let late = (rules.syntax.onFailure?.steps ?? []) + (rules.syntax.finally ?? [])
+        if rules.plan.undoesOnFailure == true, let step = late.first(where: { $0.undoKey != nil }),
+            let key = step.undoKey
+        {
+            return [
+                .advice(
+                    Code(450),
+                    "what '\(step.name.value)' does is never undone: it is done after the undoing",
+                    at: key,
+                    help: "take the 'undo' out, or move the step to the main steps"
+                )
+            ]
+        }
+        guard rules.plan.undoesOnFailure != true,
+            let key = regions.flatMap(\.undoable).first?.undoKey
+        else {
+            return []
+        }
+        return [
+            .advice(
+                Code(450),
+                "nothing is ever undone here: 'on_failure' does not say so",
+                at: key,
+                help:
+                    "write on_failure: { undo: true, steps: […] }; a runbook that is only called may leave it to its callers"
+            )
+        ]
+    }
+
+    // MARK: Mass failure
+
+    /// When half of a cluster seems down, it may be the one who looks.
+    private static func massFailure(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
+        guard rules.plan.isForMassFailure, rules.plan.autonomy == .automatic, rules.startsByItself,
+            let autonomy = rules.syntax.autonomy, let main = regions.first
+        else {
+            return []
+        }
+        // Behind a gate a person has looked.
+        let gates = Set(main.gates)
+        let unasked = main.reachable { gates.contains($0) }
+        guard main.acts.contains(where: { $0.effect.changesTheWorld && unasked.contains($0.index) }) else {
+            return []
+        }
+        return [
+            .advice(
+                Code(446),
+                "this acts by itself while half of the cluster seems down, which may be our own network",
+                at: autonomy.span,
+                help: "write autonomy: approve; a person has a second place to look from"
+            )
+        ]
+    }
+}
+
+extension StepSyntax {
+    /// Of this step and those inside it.
+    fileprivate var allCommands: String {
+        var text = ""
+        if case .run(let run) = self.verb {
+            text += run.commands.map { $0.words.text }.joined(separator: "\n") + "\n"
+        }
+        if case .request(let request) = self.verb {
+            text += (request.url?.text ?? "") + "\n"
+        }
+        self.eachList { steps in
+            text += steps.map(\.allCommands).joined()
+        }
+        return text
+    }
+
+    fileprivate var keepsEvidence: Bool {
+        switch self.verb {
+        case .probe, .wait: true
+        case .run(let run): run.effect?.value == .reads
+        default: false
+        }
+    }
+}

@@ -1,0 +1,219 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunVocabulary
+import RunbookLanguage
+import RunbookSource
+
+/// What an expert would object to in a runbook that is otherwise right.
+///
+/// Only what can be told from the text is told; where it cannot, nothing is said, because a warning that is wrong teaches people to look
+/// away. Each family has rules about one act, rules about whole lists of steps, or both.
+struct LintRules {
+    let syntax: RunbookSyntax
+    let plan: Plan
+    /// The lists of steps that are the runbook's own.
+    private let lists: [RegionID: RuleRegion]
+    /// Which steps' results are read.
+    let stepUse: NameUse
+    /// The steps, if a field may be read that takes a question of its own.
+    private let asked: StepTypes?
+    private var warned: WarnedPlaces
+
+    /// Where there is a warning already; few rules ask.
+    private final class WarnedPlaces {
+        let offsets: [Int]
+        private(set) lazy var all = Set(self.offsets)
+
+        init(_ offsets: [Int]) {
+            self.offsets = offsets
+        }
+    }
+
+    init(
+        syntax: RunbookSyntax,
+        plan: Plan,
+        lists: [RegionID: RuleRegion],
+        stepUse: NameUse,
+        asked: StepTypes?,
+        warnings: [Diagnostic]
+    ) {
+        self.syntax = syntax
+        self.plan = plan
+        self.lists = lists
+        self.stepUse = stepUse
+        self.asked = asked
+        self.warned = WarnedPlaces([])
+        self.warned = self.after(warnings).warned
+    }
+
+    /// The same rules, knowing of more warnings.
+    private func after(_ warnings: [Diagnostic]) -> LintRules {
+        let spans = warnings.indices.lazy.map { warnings[$0].span }.filter { $0.isInFile(of: self.syntax.name.span) }
+        var rules = self
+        rules.warned = WarnedPlaces(self.warned.offsets + spans.map(\.start.offset))
+        return rules
+    }
+
+    /// Whether a warning stands at the step's name already, so that one mistake is one message.
+    func hasWarned(of step: StepSyntax) -> Bool {
+        self.warned.all.contains(step.name.span.start.offset)
+    }
+
+    /// Whether it may start without a person: by a condition, an alert, a webhook or the clock.
+    var startsByItself: Bool {
+        !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
+    }
+
+    func diagnostics() -> [Diagnostic] {
+        let regions = self.regions()
+        var found = MarginRules.check(regions, self)
+        let order = OrderRules(self.after(found))
+        let evidence = EvidenceRules(self)
+        // All families look at an act before any goes to the next: to fetch it from memory takes longer than to judge it.
+        for region in regions {
+            for act in region.acts {
+                found += CommandRules.check(act)
+                found += ArgumentListRules.check(act)
+                found += order.check(act)
+                found += evidence.check(act)
+                found += TimeRules.check(act)
+                found += CommonMistakeRules.check(act, in: region)
+            }
+        }
+        found += CommandRules.check(regions) + ArgumentListRules.check(regions) + order.check(regions)
+        found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
+        found += TimeRules.check(regions, self) + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
+        found += self.aboutSingleSteps(in: self.undoings)
+        // Who destroys data without a copy need not be told that it is all of it.
+        let rest = self.after(found)
+        let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
+        found += more + TrustRules.check(regions, rest.after(more))
+        return found
+    }
+
+    /// What can be said whatever else is wrong: nothing of steps that have an error themselves.
+    ///
+    /// A wrong name or type in an expression, and a wrong duration, leave steps and arrows as they are, so that their order can be judged, too.
+    func diagnostics(outside errors: [Diagnostic]) -> [Diagnostic] {
+        let places = errors.lazy.map(\.span).filter { $0.isInFile(of: self.syntax.name.span) }.map(\.start.offset)
+            .sorted()
+        func isRight(_ step: StepSyntax) -> Bool {
+            let next = places.partitioningIndex { $0 >= step.span.start.offset }
+            return next == places.endIndex || places[next] >= step.span.end.offset
+        }
+        let regions = self.regions()
+        let found = self.aboutSingleSteps(in: (regions + self.undoings).map { $0.keeping(isRight) })
+        guard errors.allSatisfy({ $0.code.number == 105 || (303...311).contains($0.code.number) }) else {
+            return found
+        }
+        let wrong = regions.flatMap(\.steps).filter { !isRight($0) && !$0.holdsSteps }
+        let margins = MarginRules.check(regions, self)
+        let ofOrder = margins + OrderRules(self.after(margins)).check(regions) + DataRules.check(regions, self)
+        let all = found + ofOrder + QuorumRules.check(regions, self.after(ofOrder))
+        return all.filter { advice in !wrong.contains { $0.span.contains(advice.span) } }
+    }
+
+    private func aboutSingleSteps(in regions: [RuleRegion]) -> [Diagnostic] {
+        let order = OrderRules(self)
+        let ofActs = regions.flatMap(\.acts).flatMap {
+            CommandRules.check($0) + ArgumentListRules.check($0) + order.severalAtOnce($0)
+        }
+        return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)
+    }
+
+    /// What undoes steps: when it is walked cannot be told from the text, so each is judged by itself.
+    private var undoings: [RuleRegion] {
+        self.plan.regions.filter { $0.role == .undo }.compactMap { self.lists[$0.id] }
+    }
+
+    /// The lists of steps, loops included, outermost first.
+    private func regions() -> [RuleRegion] {
+        var regions = self.regions(Plan.main, self.syntax.steps, in: nil)
+        if let steps = self.syntax.onFailure?.steps, let id = self.plan.onFailure {
+            regions += self.regions(id, steps, in: nil)
+        }
+        if let steps = self.syntax.finally, let id = self.plan.finally {
+            regions += self.regions(id, steps, in: nil)
+        }
+        return regions
+    }
+
+    private func regions(
+        _ id: RegionID,
+        _ steps: [StepSyntax],
+        in loop: RuleRegion.Loop?,
+        _ branch: RuleRegion.Branch? = nil
+    ) -> [RuleRegion] {
+        let states = self.plan[id].states
+        guard states.count == steps.count, var region = self.lists[id] else {
+            return []
+        }
+        region.loop = loop
+        region.branch = branch
+        var regions = [region]
+        for index in region.groups {
+            let step = steps[index]
+            let isHandled = region.isHandled || !step.routes.isEmpty
+            if case .forEach(let syntax) = step.verb, case .forEach(let action) = states[index].action {
+                let inner = RuleRegion.Loop(step: step, syntax: syntax, isHandled: isHandled)
+                regions += self.regions(action.body, syntax.steps, in: inner, branch)
+            }
+            if case .parallel(let syntax) = step.verb, case .parallel(let action) = states[index].action {
+                for (number, parts) in zip(syntax.branches, action.branches).enumerated() {
+                    let place = RuleRegion.Branch(step: step, number: number, isHandled: isHandled)
+                    regions += self.regions(parts.1.body, parts.0.steps, in: loop, place)
+                }
+            }
+        }
+        return regions
+    }
+
+    /// Whether some step changes the world.
+    func acts(_ regions: [RuleRegion]) -> Bool {
+        regions.contains { $0.effects.contains(where: \.changesTheWorld) }
+    }
+
+    /// The names of the selections of a role; nodes that are named have the role of the service that the runbook handles on them.
+    func selections(ofRole role: String) -> Set<String> {
+        var names = Set(self.syntax.selections.filter { $0.role?.value == role }.map(\.name.value))
+        let named = Set(self.syntax.selections.filter { $0.role == nil && $0.nodes != nil }.map(\.name.value))
+        guard !named.isEmpty, let service = Self.services[role] else {
+            return names
+        }
+        var lists = [self.syntax.steps, self.syntax.onFailure?.steps ?? [], self.syntax.finally ?? []]
+        while let steps = lists.popLast() {
+            for step in steps {
+                step.eachList { lists.append($0) }
+                if case .run(let run) = step.verb, case .service(let name, _)? = run.command, name.value == service {
+                    names.formUnion(named.intersection(run.targets?.nodes?.cel?.freeNames ?? []))
+                }
+            }
+        }
+        return names
+    }
+
+    private static let services = ["zookeeper": "zookeeper", "kafka_broker": "kafka"]
+}
+
+extension StepSyntax {
+    fileprivate var holdsSteps: Bool {
+        var holds = false
+        self.eachList { _ in holds = true }
+        return holds
+    }
+}
+
+extension Diagnostic {
+    static func advice(
+        _ code: Code,
+        _ message: String,
+        at span: SourceSpan,
+        notes: [Note] = [],
+        help: String
+    ) -> Self {
+        Self(code: code, severity: .warning, message: message, span: span, notes: notes, help: help)
+    }
+}

@@ -1,0 +1,113 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+import RunbookLanguage
+import RunbookSource
+
+/// Fields that are read of a probe which did not ask for them, and so are never known.
+enum ProbeFieldRules {
+    private static let kafka: [KafkaProbeSpec: [String]] = [
+        .replication: [
+            "under_replicated", "offline", "at_min_isr", "under_min_isr", "reassigning", "offline_replicas",
+            "lagging_replicas",
+        ],
+        .minISR: ["need_all_replicas"],
+        .lag: ["lag_seconds", "lag_messages", "lag_group"],
+        .quorum: ["quorum_leader", "quorum_size", "synced_voters"],
+    ]
+    private static let zookeeper: [ZooKeeperProbeSpec: [String]] = [
+        .mntr: ["synced_followers", "quorum_size"], .diskEpoch: ["data"], .clusterID: ["cluster_id"],
+    ]
+
+    private static let allFields = Set(Self.kafka.values.joined()).union(Self.zookeeper.values.joined())
+
+    /// Whether it has the name of such a field behind a dot; a long runbook without one is not gone through.
+    static func mayConcern(_ expression: CELExpression) -> Bool {
+        var rest = expression.text.utf8[...]
+        while let dot = rest.firstIndex(of: UInt8(ascii: ".")) {
+            rest = rest[dot...].dropFirst()
+            let name = rest.prefix { $0 == UInt8(ascii: "_") || (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }
+            if self.allFields.contains(String(Substring(name))) {
+                return true
+            }
+        }
+        return false
+    }
+
+    static func check(_ regions: [RuleRegion], _ known: StepTypes) -> [Diagnostic] {
+        regions.flatMap(\.steps).flatMap { step in
+            step.readings.flatMap { self.check($0.expression, of: $0.probe, among: known) }
+        }
+    }
+
+    /// `own` is the probe that `result` is of.
+    ///
+    /// Nothing is said of an expression that reads anything but probes, or has a map in it: the field may be of that.
+    static func check(_ expression: ExpressionSyntax, of own: ProbeKindSyntax?, among known: StepTypes) -> [Diagnostic]
+    {
+        guard let cel = expression.cel, self.mayConcern(cel), !cel.text.holds("{") else {
+            return []
+        }
+        var probes: [ProbeKindSyntax?] = []
+        for reference in cel.referencedPaths {
+            switch reference.root {
+            case "result", "results": probes.append(own)
+            case "steps": probes.append(reference.path.dropFirst().first.flatMap(known.step(named:))?.probe)
+            case let name where known.definitions[name] != nil: probes.append(nil)
+            default: break
+            }
+        }
+        var told: Set<String> = []
+        return self.fields(in: cel.root).compactMap { selection in
+            let missing = probes.map { self.question(for: selection.field, thatIsMissingIn: $0) }
+            guard let question = missing.first ?? nil, !missing.contains(nil), told.insert(question).inserted else {
+                return nil
+            }
+            return .advice(
+                Diagnostic.Code(465),
+                "'\(selection.field)' is never known, because the probe does not ask for it",
+                at: expression.span(of: selection.fieldRange),
+                help: "add '\(question)' to the probe's 'ask'"
+            )
+        }
+    }
+
+    private static func question(for field: String, thatIsMissingIn probe: ProbeKindSyntax?) -> String? {
+        let (question, asked): (String?, [Spanned<String>]) =
+            switch probe {
+            case .kafka(let ask): (self.kafka.first { $0.value.contains(field) }?.key.rawValue, ask)
+            case .zookeeper(let ask): (self.zookeeper.first { $0.value.contains(field) }?.key.rawValue, ask)
+            default: (nil, [])
+            }
+        return asked.contains { $0.value == question } ? nil : question
+    }
+
+    /// What is selected of something that may be a result: `result.a`, `r.a` and `results[0].a`.
+    private static func fields(in node: CELNode) -> [CELSelection] {
+        let inside = node.children.flatMap(self.fields)
+        guard case .select(let selection) = node.kind else {
+            return inside
+        }
+        switch selection.operand.kind {
+        case .global("result"), .local, .index: return inside + [selection]
+        default: return inside
+        }
+    }
+}
+
+extension StepSyntax {
+    /// The expressions that decide something, each with the probe that its `result` is of.
+    fileprivate var readings: [(expression: ExpressionSyntax, probe: ProbeKindSyntax?)] {
+        var own: [ExpressionSyntax?] = [self.targets]
+        switch self.verb {
+        case .wait(let wait): own.append(wait.until)
+        case .forEach(let loop): own.append(loop.elements)
+        case .set(let values): own += values.map(\.value)
+        default: break
+        }
+        let verified = self.verify.flatMap { verify in verify.expect.map { [($0, verify.probe)] } } ?? []
+        return (self.conditions + own.compactMap { $0 }).map { ($0, self.probe) } + verified
+    }
+}

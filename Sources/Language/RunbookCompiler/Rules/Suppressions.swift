@@ -1,0 +1,220 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunbookSource
+package import RunbookYAML
+
+/// Warnings that an author has read and answered: `# selfheal: allow RB0412 because the lab has one node`.
+///
+/// The comment stands at the end of the line that the warning points at, or on lines of its own right above it. It needs a reason, because
+/// the next reader will ask for it; and one that silences nothing is told, because what it was written for has gone.
+/// In a script it silences lines of that script; in any other text it is no comment.
+package enum Suppressions {
+    private static let marker = "# selfheal:"
+
+    /// What is left to be said, in source order.
+    ///
+    /// Errors cannot be silenced. The root tells comments from texts.
+    package static func apply(
+        to diagnostics: [Diagnostic],
+        in file: SourceFile,
+        _ root: YAMLNode?
+    ) -> [Diagnostic] {
+        let found = self.find(in: file, root)
+        guard !found.silences.isEmpty || !found.mistakes.isEmpty else {
+            return diagnostics
+        }
+        let (left, used) = self.apply(found.silences, to: diagnostics)
+        // With an error in the file the warnings were not all looked for, so none is known to be missing; nor is one that takes another file.
+        let unused = found.silences.filter { silence in
+            !diagnostics.hasErrors && !used.contains(silence.span) && !self.misfits.contains(silence.code)
+        }
+        return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
+    }
+
+    /// What is left of warnings that come to be known later, when the file is held against a configuration.
+    package static func applyAgain(
+        to diagnostics: [Diagnostic],
+        in file: SourceFile,
+        _ root: YAMLNode?
+    ) -> [Diagnostic] {
+        self.apply(self.find(in: file, root).silences, to: diagnostics).left
+    }
+
+    /// The warnings that appear only when the runbook is compared with a configuration.
+    private static let misfits = [Diagnostic.Code(530), Diagnostic.Code(592)]
+
+    private static func apply(
+        _ silences: [Silence],
+        to diagnostics: [Diagnostic]
+    ) -> (left: [Diagnostic], used: Set<SourceSpan>) {
+        var used: Set<SourceSpan> = []
+        var left: [Diagnostic] = []
+        let byLine = Dictionary(grouping: silences, by: \.line)
+        for diagnostic in diagnostics {
+            let silence = byLine[diagnostic.span.start.line]?.first { $0.code == diagnostic.code }
+            if let silence, diagnostic.severity == .warning {
+                used.insert(silence.span)
+            } else {
+                left.append(diagnostic)
+            }
+        }
+        return (left, used)
+    }
+
+    private struct Silence {
+        let code: Diagnostic.Code
+        /// Of the code in the comment.
+        let span: SourceSpan
+        /// The line whose warnings it silences.
+        let line: Int
+    }
+
+    private static func find(in file: SourceFile, _ root: YAMLNode?) -> (silences: [Silence], mistakes: [Diagnostic]) {
+        // Most long files have no comment at all.
+        guard file.holds("#"), file.text.holds("# selfheal:") else {
+            return ([], [])
+        }
+        var silences: [Silence] = []
+        var mistakes: [Diagnostic] = []
+        // Comments on lines of their own wait for the line that they are about, those of a script up to its end.
+        var waiting: [(code: Diagnostic.Code, span: SourceSpan, end: Int)] = []
+        var offset = 0
+        for (index, line) in file.text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+            defer { offset += line.utf8.count + 1 }
+            let content = line.drop { $0 == " " || $0 == "\t" || $0 == "-" }
+            if let marker = self.marker(in: line, offset: offset, root) {
+                let comment = SuppressionComment(
+                    line[marker.range.upperBound...],
+                    offset: marker.start + self.marker.utf8.count
+                )
+                let codes = comment.codes.map { (code: $0.code, span: file.span(utf8Range: $0.range), marker.end) }
+                if let mistake = comment.mistake {
+                    let whole = marker.start..<offset + line.utf8.count
+                    mistakes.append(.badSilence(mistake, at: file.span(utf8Range: mistake.range ?? whole)))
+                } else if content.hasPrefix("#") {
+                    waiting += codes
+                    continue
+                } else {
+                    silences += codes.map { Silence(code: $0.code, span: $0.span, line: index + 1) }
+                }
+            }
+            if !content.isEmpty, !content.hasPrefix("#") {
+                silences += waiting.map { Silence(code: $0.code, span: $0.span, line: offset < $0.end ? index + 1 : 0) }
+                waiting = []
+            }
+        }
+        silences += waiting.map { Silence(code: $0.code, span: $0.span, line: 0) }
+        return (silences, mistakes)
+    }
+
+    /// Where a comment of ours begins in a line, and where the text ends for which it can speak.
+    private static func marker(
+        in line: Substring,
+        offset: Int,
+        _ root: YAMLNode?
+    ) -> (range: Range<Substring.Index>, start: Int, end: Int)? {
+        for range in line.ranges(of: self.marker) {
+            let start = offset + line.utf8.distance(from: line.startIndex, to: range.lowerBound)
+            guard let text = root?.text(at: start) else {
+                return (range, start, .max)
+            }
+            if text.isScript {
+                return (range, start, text.end)
+            }
+        }
+        return nil
+    }
+}
+
+extension YAMLNode {
+    /// The text in which a character of the file stands; nothing for one of a comment.
+    fileprivate func text(at offset: Int, isScript: Bool = false) -> (isScript: Bool, end: Int)? {
+        guard self.span.utf8Range.contains(offset) else {
+            return nil
+        }
+        switch self.kind {
+        case .scalar: return (isScript, self.span.end.offset)
+        case .sequence(let elements): return elements.lazy.compactMap { $0.text(at: offset) }.first
+        case .mapping(let pairs):
+            return pairs.lazy.compactMap { pair in
+                pair.key.span.utf8Range.contains(offset)
+                    ? (false, pair.key.span.end.offset)
+                    : pair.value.text(at: offset, isScript: pair.key.text == "script")
+            }.first
+        }
+    }
+}
+
+/// What stands behind the marker: `allow RB0412, RB0413 because …`.
+private struct SuppressionComment {
+    private(set) var codes: [(code: Diagnostic.Code, range: Range<Int>)] = []
+    private(set) var mistake: ParseError?
+
+    struct ParseError {
+        let message: String
+        /// Of the word to blame; without one it is the whole comment.
+        var range: Range<Int>?
+        var slip: Diagnostic.Typo?
+    }
+
+    init(_ text: Substring, offset: Int) {
+        var words: [(text: Substring, offset: Int)] = []
+        var position = offset
+        for word in text.split(separator: " ", omittingEmptySubsequences: false) {
+            if !word.isEmpty {
+                words.append((word, position))
+            }
+            position += word.utf8.count + 1
+        }
+        guard words.first?.text == "allow" else {
+            self.mistake = ParseError(message: "there is only 'allow'")
+            return
+        }
+        var rest = words.dropFirst()
+        while let word = rest.first, word.text != "because" {
+            rest = rest.dropFirst()
+            let name = word.text.last == "," ? word.text.dropLast() : word.text
+            let range = word.offset..<(word.offset + name.utf8.count)
+            let code = Diagnostic.Code(String(name))
+            switch code.flatMap({ DiagnosticRegistry.severity(of: $0) }) {
+            case .warning: code.map { self.codes.append(($0, range)) }
+            case .error:
+                self.mistake = ParseError(message: "'\(name)' is an error, and errors have to be mended", range: range)
+                return
+            case nil:
+                let known = DiagnosticRegistry.codes(.warning).lazy.map(\.description)
+                let slip = DidYouMean.slip(for: String(name), among: known)
+                self.mistake = ParseError(message: "'\(name)' is no code", range: range, slip: slip)
+                return
+            }
+        }
+        if self.codes.isEmpty {
+            self.mistake = ParseError(message: "it names no code")
+        } else if rest.count < 2 {
+            self.mistake = ParseError(message: "it gives no reason")
+        }
+    }
+}
+
+extension Diagnostic {
+    fileprivate static func badSilence(_ mistake: SuppressionComment.ParseError, at span: SourceSpan) -> Self {
+        Self(
+            code: Code(458),
+            severity: .warning,
+            message: "the comment silences nothing: \(mistake.message)",
+            span: span,
+            help: "write # selfheal: allow RB0412 because …",
+            slip: mistake.slip
+        )
+    }
+
+    fileprivate static func idleSilence(_ code: Code, at span: SourceSpan) -> Self {
+        .advice(
+            Code(459),
+            "there is no warning \(code) here that could be silenced",
+            at: span,
+            help: "take the comment out, or put it on the line above the one that the warning points at"
+        )
+    }
+}

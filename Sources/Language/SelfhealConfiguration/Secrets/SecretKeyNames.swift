@@ -1,0 +1,110 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunbookSource
+import RunbookYAML
+
+/// Which values of a configuration may be secrets, by the names of their keys: rather one too many.
+enum SecretKeyNames {
+    private static let words = [
+        "password", "passwd", "passphrase", "secret", "token", "credential", "api_key", "apikey", "private_key",
+        "webhook_url",
+        "pagerduty", "pwd", "jaas",
+    ]
+    /// Keys that end like secrets and are none.
+    private static let openKeys: Set<String> = ["host_key", "public_key"]
+
+    static func hides(_ text: String, at path: [String]) -> Bool {
+        if text.contains("://"),
+            text.contains("@")
+                || (self.words + ["key", "auth", "sig"]).contains(where: { text.lowercased().contains("\($0)=") })
+        {
+            return true
+        }
+        return path.contains { key in
+            let key = key.lowercased()
+            return self.words.contains { key.contains($0) } || key == "headers" || key == "pass"
+                || key.hasSuffix("_pass") || key.hasSuffix("_key") && !self.openKeys.contains(key)
+        } || path.first == "notifications" && path.last == "url"
+    }
+
+    /// The file as messages may show it: the same, with a mark in place of every character of a secret.
+    static func covering(_ document: YAMLDocument) -> SourceFile {
+        self.covering(document.file, with: document.root.map { [$0] } ?? [], isBroken: document.diagnostics.hasErrors)
+    }
+
+    /// The same for a file of which `roots` were made.
+    static func covering(_ file: SourceFile, with roots: [YAMLNode], isBroken: Bool) -> SourceFile {
+        var ranges = isBroken ? self.restsOfLines(in: file.utf8) : []
+        for root in roots {
+            var spans: [SourceSpan] = []
+            self.collect(root, at: [], into: &spans)
+            ranges += spans.filter { $0.isInFile(of: root.span) }.map { $0.start.offset..<$0.end.offset }
+        }
+        guard !ranges.isEmpty else {
+            return file
+        }
+        var bytes = file.utf8
+        for range in ranges {
+            for offset in range.clamped(to: bytes.indices) where bytes[offset] > 0x20 {
+                bytes[offset] = UInt8(ascii: "*")
+            }
+        }
+        return SourceFile(path: file.path, text: String(decoding: bytes, as: UTF8.self))
+    }
+
+    /// What YAML has to say of the file, without repeating a password that it took for an alias.
+    static func diagnostics(of document: YAMLDocument, in file: SourceFile? = nil) -> [Diagnostic] {
+        let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: (file ?? document.file).utf8) : []
+        return document.diagnostics.map { diagnostic in
+            guard diagnostic.code.number == 18, secrets.contains(where: { $0.contains(diagnostic.span.start.offset) })
+            else {
+                return diagnostic
+            }
+            var covered = diagnostic
+            (covered.message, covered.slip) = (
+                "what begins with '*' is an alias, and no anchor of this name stands above it", nil
+            )
+            covered.help = "put a secret that begins so in quotes"
+            return covered
+        }
+    }
+
+    /// Of a text that is no good YAML the tree lacks parts: whatever stands behind a key of a secret may be one.
+    private static func restsOfLines(in bytes: [UInt8]) -> [Range<Int>] {
+        bytes.split(separator: UInt8(ascii: "\n")).compactMap { line in
+            let key = line.split(omittingEmptySubsequences: false, whereSeparator: ":=".utf8.contains).dropLast().first
+            {
+                part in
+                let word = String(decoding: part, as: UTF8.self).split { " ,{".contains($0) }.last ?? ""
+                return self.hides("", at: [String(word)])
+            }
+            return key.map { $0.endIndex + 1..<line.endIndex }
+        }
+    }
+
+    private static func collect(_ node: YAMLNode, at path: [String], into spans: inout [SourceSpan]) {
+        switch node.kind {
+        case .sequence(let nodes):
+            for node in nodes {
+                self.collect(node, at: path, into: &spans)
+            }
+        case .mapping(let pairs):
+            for pair in pairs {
+                self.collect(pair.value, at: path + [pair.key.text], into: &spans)
+            }
+        case .scalar(let scalar):
+            // A reference tells nothing, and messages are about it.
+            if !scalar.text.isEmpty, !scalar.text.isMadeOfReferences, self.hides(scalar.text, at: path) {
+                spans.append(scalar.span)
+            }
+        }
+    }
+}
+
+extension String {
+    /// Whether what is secret in it comes from elsewhere: a `${` that nothing closes is a part of a password.
+    fileprivate var isMadeOfReferences: Bool {
+        self.firstRange(of: "${").map { self[$0.upperBound...].contains("}") } ?? false
+    }
+}

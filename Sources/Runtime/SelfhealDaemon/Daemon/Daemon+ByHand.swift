@@ -1,0 +1,93 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Runs that people ask for.
+extension Daemon {
+    func carryOut(_ handed: ManualRun) async {
+        let run = handed.binding.run
+        let runbook = handed.binding.plan.runbook
+        let person = handed.binding.requestedBy
+        do {
+            try await self.engine.create(handed.binding, source: handed.source)
+            let freeze = try await self.engine.freeze()
+            self.log(
+                .warning,
+                "run_began",
+                "run \(run) of '\(runbook)' begins: \(person) asked for it",
+                self.about(run.text)
+            )
+            handed.follower.began(handed.binding, freeze: freeze?.text)
+        } catch {
+            let reason = EngineError(describing: error).message
+            self.log(.error, "start_failed", "'\(runbook)' could not start for \(person): \(reason)")
+            self.inbox.yield(.event(.runEnded(run, .cancelled, at: self.now)))
+            handed.decline(reason)
+            return
+        }
+        switch await self.drive(run, of: runbook, for: handed) {
+        case .success(let outcome):
+            let doubt = try? await self.engine.doubts(leftBy: run)
+            handed.follower.end(.ended(outcome, doubt: doubt?.text))
+        case .failure(let error): handed.follower.end(.stopped(because: error.message))
+        }
+    }
+}
+
+extension ManualRun {
+    func event(at moment: Instant) -> MonitorEvent {
+        .asked(
+            self.binding.run,
+            runbook: self.binding.plan.runbook,
+            by: self.binding.requestedBy,
+            isAnyway: self.isAnyway,
+            locks: self.binding.plan.locks.map(\.name),
+            at: moment
+        )
+    }
+
+    func decline(_ reason: String) {
+        self.follower.end(.refused(RunProgress.Refusal(.askedWrongly, reason, help: RunProgress.Refusal.anyway)))
+    }
+}
+
+/// Keeps what people asked for until the watch has said whether it begins.
+final class ManualRunQueue: Sendable {
+    private let runs = Mutex<[RunID: ManualRun]>([:])
+
+    func add(_ run: ManualRun) {
+        self.runs.withLock { $0[run.binding.run] = run }
+    }
+
+    func take(_ run: RunID) -> ManualRun? {
+        self.runs.withLock { $0.removeValue(forKey: run) }
+    }
+}
+
+/// Two who look on, as if they were one.
+struct CombinedObserver: RunObserver {
+    let first: any RunObserver
+    let second: any RunObserver
+
+    func happened(_ event: RunEvent, in run: RunID) {
+        self.first.happened(event, in: run)
+        self.second.happened(event, in: run)
+    }
+
+    func decided(_ effect: RunEffect, at moment: Instant, in run: RunID) {
+        self.first.decided(effect, at: moment, in: run)
+        self.second.decided(effect, at: moment, in: run)
+    }
+
+    func printed(_ output: CommandOutput, in run: RunID) {
+        self.first.printed(output, in: run)
+        self.second.printed(output, in: run)
+    }
+}

@@ -1,0 +1,49 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import SelfhealEngine
+
+/// What the engine asks and tells the watch on behalf of people.
+extension Daemon {
+    func listen() {
+        let inbox = self.inbox
+        let clock = self.engine.clock
+        self.engine.attach(
+            AttachedDaemon(
+                explain: { runbook in
+                    await withCheckedContinuation { asker in
+                        // A daemon that ends answers nobody, and the asker must not wait for ever.
+                        if case .enqueued = inbox.yield(.why(runbook, asker)) {
+                            return
+                        }
+                        asker.resume(returning: nil)
+                    }
+                },
+                admit: { run in
+                    await withCheckedContinuation { asker in
+                        if case .enqueued = inbox.yield(.admit(run, asker)) {
+                            return
+                        }
+                        asker.resume(returning: "the daemon is ending")
+                    }
+                },
+                blindness: { [pulse = self.pulse] in await pulse.blindness() },
+                changed: { freeze, person in
+                    let event =
+                        freeze.map { MonitorEvent.froze($0, at: clock.now) } ?? .thawed(by: person, at: clock.now)
+                    inbox.yield(.event(event))
+                },
+                settled: { inbox.yield(.event(.runSettled($0, at: clock.now))) },
+                watches: { [current = self.current] plan in current.watched.contains { $0.plan.digest == plan.digest }
+                },
+                nextRun: self.surroundings.nextRun,
+                carryOut: { run in
+                    if case .enqueued = inbox.yield(.hand(run)) { true } else { false }
+                }
+            )
+        )
+    }
+}

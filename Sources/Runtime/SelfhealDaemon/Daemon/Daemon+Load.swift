@@ -1,0 +1,42 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+
+/// Asks for the load of the cluster, where something waits for it to pass.
+extension Daemon {
+    func readLoad() async {
+        while !Task.isCancelled {
+            let settings = self.engine.configuration.watch
+            if let rule = settings.load {
+                var answers: [String: LoadReading.Answer] = [:]
+                for query in rule.queries {
+                    answers[query] = await self.ask(query, rule, settings.timeout)
+                }
+                self.inbox.yield(.event(.loadRead(LoadReading(answers, at: self.now))))
+            }
+            // A configuration that comes to ask for it is heeded after the same pause.
+            try? await Task.sleep(for: .milliseconds(settings.every.count), clock: .continuous)
+        }
+    }
+
+    private func ask(_ query: String, _ rule: LoadRule, _ timeout: Milliseconds) async -> LoadReading.Answer {
+        let question = ProbeRequest.Question.prometheus(PrometheusProbeSpec(url: rule.url, query: query))
+        let order = ProbeRequest(question: question, targets: [], timeout: timeout)
+        let inventory = self.engine.configuration.inventory
+        let facts = await self.engine.probes.probe(order, in: inventory).first?.facts ?? [:]
+        if case .double(let value) = facts["value"], !value.isNaN {
+            return .number(value)
+        }
+        if case .string(let problem) = facts["problem"], !problem.isEmpty {
+            return .problem(problem)
+        }
+        return .problem("'\(query)' gives no single number")
+    }
+}

@@ -1,0 +1,90 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import Synchronization
+
+/// Reports failures that would otherwise reach only the log.
+extension Daemon {
+    /// Queues a notice for `watch.channels`, at most once per ``NoticeThrottle/pause`` for each topic.
+    func report(_ notice: MonitorNotice, on topic: String, avoiding channels: [String] = []) {
+        if self.throttle.allows(topic, at: self.now) {
+            self.inbox.yield(.report(notice, avoiding: channels))
+        }
+    }
+
+    /// Logs and counts the deliveries that had a problem.
+    func record(_ deliveries: [Delivery], of run: RunID? = nil) {
+        for delivery in deliveries {
+            guard let problem = delivery.problem else {
+                continue
+            }
+            self.metrics.deliveryFailed(on: delivery.channel)
+            self.log(
+                .error,
+                "notice_failed",
+                "'\(delivery.channel)' \(delivery.failure == nil ? "missed a recipient" : "could not be told"): \(problem)",
+                [JSONMember("channel", .string(delivery.channel))] + (run.map { self.about($0.text) } ?? [])
+            )
+        }
+    }
+
+    /// Reports the failed deliveries of a notice on the channels that still work.
+    ///
+    /// `what` describes the notice at the start of a sentence.
+    func report(_ deliveries: [Delivery], of what: String, on topic: String, runbook: String?) {
+        let problems = deliveries.compactMap { delivery in delivery.problem.map { "'\(delivery.channel)': \($0)" } }
+        guard !problems.isEmpty else {
+            return
+        }
+        let message = "\(what) did not reach all its recipients. \(problems.joined(separator: "; "))"
+        self.report(
+            MonitorNotice(severity: .critical, runbook: runbook, message: message),
+            on: "\(topic) \(deliveries.filter { $0.problem != nil }.map(\.channel))",
+            avoiding: deliveries.filter { $0.failure != nil }.map(\.channel)
+        )
+    }
+
+    /// Records and reports the result of a run's notice or approval request.
+    func delivered(_ notice: NoticeID, _ deliveries: [Delivery], in run: RunID, of runbook: String) {
+        self.record(deliveries, of: run)
+        let what =
+            notice.isApprovalRequest
+            ? "Run \(run) of '\(runbook)' waits for approval (see 'selfheal show \(run)'), but the request"
+            : "A notice of run \(run) of '\(runbook)' (see 'selfheal show \(run)')"
+        self.report(deliveries, of: what, on: notice.isApprovalRequest ? notice.text : run.text, runbook: runbook)
+    }
+
+    /// Sends a report; its own failures are only recorded, so that reports cannot cause each other.
+    func send(_ notice: MonitorNotice, avoiding failed: [String]) async {
+        let channels = self.engine.configuration.watch.channels.filter { !failed.contains($0) }
+        guard !channels.isEmpty else {
+            return
+        }
+        self.log(notice)
+        self.metrics.told()
+        self.record(await self.engine.announce(notice, on: channels))
+    }
+}
+
+/// Limits reports of a lasting problem to one per pause.
+final class NoticeThrottle: Sendable {
+    static let pause = Milliseconds.minutes(10)
+
+    private let sent = Mutex<[String: Instant]>([:])
+
+    func allows(_ topic: String, at moment: Instant) -> Bool {
+        self.sent.withLock { sent in
+            sent = sent.filter { moment < $0.value + Self.pause }
+            guard sent[topic] == nil else {
+                return false
+            }
+            sent[topic] = moment
+            return true
+        }
+    }
+}

@@ -1,0 +1,149 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunPorts
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import Synchronization
+
+/// Runs that the watch starts, or has carried out for a person, from their beginning to their end.
+extension Daemon {
+    func start(_ launch: Launch) async {
+        let name = launch.plan.runbook
+        let subject = launch.subject
+        let run = self.surroundings.nextRun()
+        let configuration = self.engine.configuration
+        let binding = RunBinding(
+            run: run,
+            plan: launch.plan,
+            parameters: launch.parameters,
+            inventory: configuration.inventory,
+            requestedBy: Engine.watchName,
+            requesterMayApprove: configuration.requesterMayApprove
+        )
+        let isFounded = Atomic(false)
+        let observer = self.observer(of: run, name)
+        do {
+            let outcome = try await self.engine.begin(
+                binding,
+                source: self.current.source(of: name),
+                answering: launch.alert?.number,
+                observer: observer,
+                waitsForLock: self.waits(of: run)
+            ) {
+                isFounded.store(true, ordering: .relaxed)
+                self.inbox.yield(.event(.runBegan(run, runbook: name, subject: subject, at: self.now)))
+                self.log(
+                    .warning,
+                    "run_began",
+                    "run \(run) of '\(name)' begins: \(launch.reason)",
+                    self.about(run.text)
+                )
+            }
+            await self.ended(run, of: name, outcome)
+            await self.reportFailure(of: run, name, observer)
+        } catch  where !isFounded.load(ordering: .relaxed) {
+            let reason = EngineError(describing: error).message
+            self.log(
+                .error,
+                "start_failed",
+                "'\(name)' could not start: \(reason)",
+                [JSONMember("runbook", .string(name))]
+            )
+            self.inbox.yield(.event(.startFailed(runbook: name, subject: subject, reason: reason, at: self.now)))
+        } catch {
+            await self.stopped(run, of: name, EngineError(describing: error))
+        }
+    }
+
+    /// Drives a run to its end; whoever asked for it follows it.
+    @discardableResult
+    func drive(_ run: RunID, of runbook: String, for handed: ManualRun? = nil) async -> Result<RunOutcome, EngineError>
+    {
+        let observer = self.observer(of: run, runbook)
+        do {
+            let outcome = try await self.engine.drive(
+                run,
+                observer: handed.map { CombinedObserver(first: observer, second: $0.follower) } ?? observer,
+                despiteDoubt: handed?.isAnyway ?? false,
+                waitsForLock: self.waits(of: run)
+            )
+            await self.ended(run, of: runbook, outcome)
+            if handed == nil {
+                await self.reportFailure(of: run, runbook, observer)
+            }
+            return .success(outcome)
+        } catch {
+            let reason = EngineError(describing: error)
+            await self.stopped(run, of: runbook, reason)
+            return .failure(reason)
+        }
+    }
+
+    /// Notifies `watch.channels` of an unattended run that did not begin, or that failed without notifying anyone.
+    private func reportFailure(of run: RunID, _ runbook: String, _ observer: GateWatcher) async {
+        let message: String
+        if let reason = observer.refusal {
+            message = "Run \(run) of '\(runbook)' did not begin, and nothing was done: \(reason)"
+        } else if let (outcome, reason) = observer.unreportedFailure {
+            let why = reason.isEmpty ? "" : ": \(reason)"
+            message = "Run \(run) of '\(runbook)' \(outcome.rawValue)\(why). For details: selfheal show \(run)"
+        } else {
+            return
+        }
+        await self.tell(MonitorNotice(severity: .critical, runbook: runbook, message: message))
+    }
+
+    private func observer(of run: RunID, _ runbook: String) -> GateWatcher {
+        self.metrics.expectRuns(of: runbook)
+        return GateWatcher(
+            base: self.surroundings.observer(run),
+            metrics: self.metrics,
+            changed: self.waits(of: run),
+            doubted: { self.inbox.yield(.doubted(run)) },
+            delivered: { self.delivered($0, $1, in: run, of: runbook) }
+        )
+    }
+
+    /// No step of the run can tell anybody, and it waits until somebody comes.
+    func tellOfDoubts(of run: RunID) async {
+        guard let doubt = await self.engine.openDoubts(of: run).first else {
+            return
+        }
+        let place = doubt.target.map { " on \($0)" } ?? ""
+        let message =
+            "Run \(run) waits for a person: '\(doubt.step)'\(place) is in doubt (\(doubt.reason)). Look there, and say by "
+            + "'selfheal settle \(run) \(doubt.step)' whether it happened."
+        self.inbox.yield(.event(.runDoubts(run, message, at: self.now)))
+    }
+
+    /// Hears when a run begins to wait, for people or a lock, and when that is over.
+    private func waits(of run: RunID) -> @Sendable (Bool) -> Void {
+        { isWaiting in self.inbox.yield(.event(.runWaits(run, isWaiting, at: self.now))) }
+    }
+
+    private func ended(_ run: RunID, of runbook: String, _ outcome: RunOutcome) async {
+        let hasActed = await self.engine.hasActed(run, ending: outcome)
+        let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
+        self.metrics.ended(runbook, outcome)
+        self.log(.warning, "run_ended", "run \(run) ended \(outcome.rawValue)", self.about(run.text))
+        self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, hasLeftDoubt: hasLeftDoubt, at: self.now)))
+    }
+
+    private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {
+        self.metrics.ended(runbook, nil)
+        self.log(.error, "run_stopped", "run \(run) stops where it is: \(reason.message)", self.about(run.text))
+        self.inbox.yield(.event(.runEnded(run, nil, at: self.now)))
+        await self.tell(
+            MonitorNotice(
+                severity: .critical,
+                runbook: nil,
+                message: "Run \(run) stops where it is, and a person has to look: \(reason.message)"
+            )
+        )
+    }
+}

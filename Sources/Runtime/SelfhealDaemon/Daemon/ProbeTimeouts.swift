@@ -1,0 +1,48 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunCore
+import RunPlan
+import RunVocabulary
+import Synchronization
+
+/// How long looks wait, where the configuration lets them wait longer for nodes that are slow.
+final class ProbeTimeouts: Sendable {
+    private let patience = Mutex(AdaptiveTimeout())
+
+    /// Nothing when every look waits as long as its monitor says.
+    func time(
+        for name: NodeName,
+        by monitor: String,
+        in inventory: Inventory,
+        _ settings: MonitorSettings
+    ) -> Milliseconds? {
+        guard let longest = settings.longestTimeout,
+            let monitor = inventory[name]?.allMonitors.first(where: { $0.name == monitor })
+        else {
+            return nil
+        }
+        let least = monitor.timeout ?? settings.timeout
+        // A monitor that looks more often has less time.
+        let most = min(longest, Milliseconds(settings.interval(of: monitor).count * 4 / 5))
+        return self.patience.withLock { $0.time(for: name, by: monitor.name, least: least, most: max(least, most)) }
+    }
+
+    func learn(from report: ProbeReport, by monitor: String, after time: Duration, _ settings: MonitorSettings) {
+        guard settings.longestTimeout != nil, let node = report.target else {
+            return
+        }
+        self.patience.withLock { patience in
+            if report.facts["answered"] == nil {
+                patience.missed(node, by: monitor)
+            } else {
+                patience.heard(node, by: monitor, after: Milliseconds(time))
+            }
+        }
+    }
+
+    func keep(_ inventory: Inventory) {
+        self.patience.withLock { $0.keep(Set(inventory.nodes.map(\.name))) }
+    }
+}

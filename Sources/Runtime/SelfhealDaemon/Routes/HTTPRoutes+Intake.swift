@@ -1,0 +1,141 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPService
+import Monitoring
+import RunJournal
+import RunPlan
+import RunVocabulary
+import SelfhealEngine
+import Synchronization
+
+/// Stores the alerts of a request and hands them to the watch.
+extension HTTPRoutes {
+    private typealias Wanted = (runbook: String, alert: Alert)
+
+    /// Takes what can be read of a message in Alertmanager's format, whose sender is authenticated.
+    func takeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
+        let names = Set(self.runbooks.flatMap(\.alertNames))
+        let now = self.engine.clock.now + self.engine.clock.offset
+        let message: AlertReader.Message
+        do {
+            message = try AlertReader.alertmanager(request.body, at: now, wanting: names.contains)
+        } catch {
+            return self.refused(request, HTTPAnswer(400, error.message + "\n"))
+        }
+        if message.truncated > 0 {
+            self.truncated(message.truncated)
+        }
+        let answer = await self.take(message.alerts, besides: message.unwanted, of: request)
+        guard let first = message.refusals.first else {
+            return answer
+        }
+        let more = message.refusals.count > 1 ? " (and \(message.refusals.count - 1) more)" : ""
+        let rest = message.alerts.isEmpty ? "" : "; those that can be read are taken"
+        let refusal = HTTPAnswer(400, "\(first.message)\(more)\(rest)\n")
+        _ = self.refused(request, refusal, alerts: message.refusals.count)
+        // A 503 makes the sender retry, and a 400 does not.
+        return answer.status == 200 ? refusal : answer
+    }
+
+    /// Takes the alerts that runbooks want; `unwanted` counts those of the request that the reader has left out.
+    ///
+    /// Repeats and resolutions are taken even when the queue is full.
+    func take(_ alerts: [Alert], besides unwanted: Int = 0, of request: HTTPRequest) async -> HTTPAnswer {
+        let runbooks = self.runbooks
+        let firing = alerts.filter(\.isFiring).map { alert -> [Wanted] in
+            runbooks.filter { $0.isConcerned(by: alert) }.map { ($0.plan.runbook, alert) }
+        }
+        let unwatched = unwanted + firing.count(where: \.isEmpty)
+        let wanted = Array(firing.joined())
+        var (taken, known, over) = (0, 0, 0)
+        self.metrics.alerts(.unwatched, unwatched)
+        defer {
+            self.metrics.alerts(.accepted, taken)
+            self.metrics.alerts(.repeated, known)
+            self.metrics.alerts(.resolved, over)
+        }
+        do {
+            // The watch hears of resolutions before the store, or it would start runs for alerts that the store has closed.
+            // It hears of them again below, which covers alerts that another request stores in between.
+            let ended = alerts.filter { !$0.isFiring && $0.kind == .alert }
+            if !ended.isEmpty {
+                self.send(.resolved(ended, at: self.engine.clock.now))
+            }
+            for batch in Self.batches(of: alerts.filter { !$0.isFiring }) {
+                let resolved = try await self.engine.resolve(batch) { alert in
+                    runbooks.filter { $0.trigger(for: alert) != nil }.map(\.plan.runbook)
+                }
+                over += resolved.count
+                if !resolved.isEmpty {
+                    self.send(.resolved(resolved, at: self.engine.clock.now))
+                }
+            }
+            for batch in Self.batches(of: wanted) {
+                let admitted = try await self.admit(batch)
+                let new = admitted.isEmpty ? 0 : try await self.store(admitted)
+                (taken, known) = (taken + new, known + admitted.count - new)
+            }
+        } catch {
+            let text = "it could not be written down: \(EngineError(describing: error).message)\n"
+            return self.refused(request, HTTPAnswer(503, text), alerts: max(1, wanted.count - taken - known))
+        }
+        let overflow = wanted.count - taken - known
+        guard overflow == 0 else {
+            let text = "\(MonitorSettings.alertLimit) alerts wait already, and \(overflow) did not fit; send it again\n"
+            return self.refused(
+                request,
+                HTTPAnswer(503, text, headers: [HTTPHeader("Retry-After", "5")]),
+                alerts: overflow
+            )
+        }
+        let others = unwatched > 0 ? ", no runbook waits for: \(unwatched)" : ""
+        return HTTPAnswer(200, "taken: \(taken), known: \(known), over: \(over)\(others)\n")
+    }
+
+    /// Splits a list into parts that fit one transaction.
+    private static func batches<Element>(of all: [Element]) -> [[Element]] {
+        stride(from: 0, to: all.count, by: JournalLimits.recordsPerAppend).map {
+            Array(all[$0...].prefix(JournalLimits.recordsPerAppend))
+        }
+    }
+
+    /// Reserves room in the queue and returns the alerts that got it; duplicates always do.
+    ///
+    /// If the batch does not fit, the new alerts of each runbook are admitted or refused together.
+    private func admit(_ batch: [Wanted]) async throws -> [Wanted] {
+        guard !self.pulse.admit(batch.map(\.runbook)) else {
+            return batch
+        }
+        let pairs = Array(zip(batch, try await self.engine.hasAccepted(batch)))
+        let new = Dictionary(grouping: pairs.filter { !$1 }.map(\.0.runbook)) { $0 }
+        let fitting = Set(new.keys.sorted().filter { self.pulse.admit(new[$0, default: []]) })
+        let admitted = pairs.filter { $1 || fitting.contains($0.runbook) }.map(\.0)
+        self.pulse.update { $0.arriving += pairs.count { $1 } }
+        return admitted
+    }
+
+    /// Stores admitted alerts and returns the number of new ones.
+    private func store(_ wanted: [Wanted]) async throws -> Int {
+        let isHandedOver = Atomic(false)
+        do {
+            // The watch decides while the alerts are on their way to the disk, and the run that answers one gets there with it.
+            let taken = try await self.engine.take(wanted) { taken in
+                isHandedOver.store(true, ordering: .relaxed)
+                self.pulse.update { $0.arriving -= wanted.count - taken.count }
+                if !taken.isEmpty {
+                    self.send(.alerted(taken, at: self.engine.clock.now))
+                }
+            }
+            if taken.count < wanted.count {
+                self.send(.repeated(wanted.map(\.alert), at: self.engine.clock.now))
+            }
+            return taken.count
+        } catch {
+            if !isHandedOver.load(ordering: .relaxed) {
+                self.pulse.update { $0.arriving -= wanted.count }
+            }
+            throw error
+        }
+    }
+}

@@ -1,0 +1,68 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPService
+import Monitoring
+import RunVocabulary
+import SelfhealConfiguration
+
+/// Makes lost alerts visible in the log, the metrics and `watch.channels`.
+extension HTTPRoutes {
+    /// The most characters of a client's path that are logged.
+    private static let pathShown = 100
+
+    /// Only an authenticated sender may make the server buffer a large body.
+    var hooks: HTTPHooks {
+        var hooks = HTTPHooks()
+        hooks.largeBody = { head in
+            guard head.isForAlertmanager else {
+                return nil
+            }
+            return self.refusal(ofAlertSender: head).map { .refuse($0) } ?? .allow(bytes: AlertReader.messageBytes)
+        }
+        hooks.refused = { _ = self.refused($0, $1) }
+        return hooks
+    }
+
+    /// Logs and counts a refusal, and returns its answer.
+    ///
+    /// A GET of another route carries no alert and is left out. `request` is `nil` if its head was unreadable.
+    func refused(_ request: HTTPRequest?, _ answer: HTTPAnswer, alerts count: Int = 1) -> HTTPAnswer {
+        let isForAlerts = request.map { $0.isForAlertmanager || $0.path.hasPrefix("/webhooks/") } ?? false
+        let isRead = ["GET", "HEAD"].contains(request?.method ?? "")
+        guard isForAlerts || !isRead else {
+            return answer
+        }
+        self.metrics.alerts(.refused, count)
+        let what = request.map { "\($0.method) \($0.path.prefix(Self.pathShown))" } ?? "an unreadable request"
+        let text = "refused \(what) with status \(answer.status): \(answer.line)".printable
+        self.log(
+            "alert_refused",
+            text,
+            [JSONMember("status", .int(Int64(answer.status))), JSONMember("count", .int(Int64(count)))]
+        )
+        if isForAlerts, !isRead {
+            let message = "Alerts are being lost. The daemon \(text). The log lists each refusal as 'alert_refused'."
+            self.report(MonitorNotice(severity: .warning, runbook: nil, message: message), "refused \(answer.status)")
+        }
+        return answer
+    }
+
+    /// Reports alerts that the sender left out of a message.
+    func truncated(_ count: Int) {
+        let text =
+            "The sender left \(count.counted("alert")) out of a message (truncatedAlerts). "
+            + "Set 'max_alerts: 0' in its receiver, or route fewer alerts to Selfheal."
+        self.metrics.alerts(.truncated, count)
+        self.log("alerts_truncated", text, [JSONMember("count", .int(Int64(count)))])
+        self.report(MonitorNotice(severity: .warning, runbook: nil, message: text), "truncated")
+    }
+}
+
+extension HTTPRequest {
+    /// Whether the path takes Alertmanager's format; Prometheus and vmalert append `/api/v2/alerts` to their URL.
+    var isForAlertmanager: Bool {
+        ["alertmanager", "api/v2/alerts", "alertmanager/api/v2/alerts"]
+            .contains(self.path.split(separator: "/").joined(separator: "/"))
+    }
+}

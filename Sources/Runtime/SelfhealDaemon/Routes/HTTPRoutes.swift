@@ -1,0 +1,213 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HTTPService
+import Monitoring
+import Notifications
+import RunPlan
+import RunVocabulary
+import SelfhealConfiguration
+import SelfhealEngine
+import Synchronization
+
+/// What the daemon says to those who ask over HTTP, and what it takes from them.
+///
+/// Who sent something is known before it is read. What is answered with 200 is on disk.
+struct HTTPRoutes: Sendable {
+    let engine: Engine
+    let current: CurrentRunbooks
+    let metrics: DaemonMetrics
+    let pulse: DaemonHealth
+    /// Hands over to the watch.
+    let send: @Sendable (MonitorEvent) -> Void
+    let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
+    /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
+    let report: @Sendable (MonitorNotice, _ topic: String) -> Void
+    let nextIdentifier: @Sendable () -> String
+
+    /// How far the clocks of a sender and us may be apart; an older message is one that somebody recorded.
+    static let replayWindow = Int64(300)
+
+    var runbooks: [WatchedRunbook] {
+        self.current.watched
+    }
+
+    /// Without the section, nobody is believed any more until the restart that closes the port.
+    var settings: HTTPSettings? {
+        self.engine.configuration.http
+    }
+
+    func answer(_ request: HTTPRequest) async -> HTTPAnswer {
+        let parts = request.path.split(separator: "/", omittingEmptySubsequences: true)
+        let looks = ["GET", "HEAD"]
+        guard !request.isForAlertmanager else {
+            return await self.answer(request, by: ["POST"]) { await self.alertmanager(request) }
+        }
+        switch (parts.first.map(String.init), parts.count) {
+        case ("metrics", 1): return await self.answer(request, by: looks) { await self.metricsPage() }
+        case ("health", 1): return await self.answer(request, by: looks) { self.health() }
+        case ("ready", 1): return await self.answer(request, by: looks) { self.readiness() }
+        case ("webhooks", 2):
+            return await self.answer(request, by: ["POST"]) { await self.webhook(String(parts[1]), request) }
+        default:
+            let routes = "there are /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME\n"
+            return self.refused(request, HTTPAnswer(404, routes))
+        }
+    }
+
+    private func answer(
+        _ request: HTTPRequest,
+        by methods: [String],
+        _ body: () async -> HTTPAnswer
+    ) async -> HTTPAnswer {
+        guard methods.contains(request.method) else {
+            let allowed = HTTPHeader("Allow", methods.joined(separator: ", "))
+            return self.refused(request, HTTPAnswer(405, "\(methods[0]) this\n", headers: [allowed]))
+        }
+        return await body()
+    }
+
+    // MARK: How we are
+
+    /// For ten thousand nodes that is megabytes of text, and an alert must not wait for it: it is written on another thread than that of the sockets.
+    private func metricsPage() async -> HTTPAnswer {
+        await withTaskExecutorPreference(globalConcurrentExecutor) { await self.page() }
+    }
+
+    @concurrent private func page() async -> HTTPAnswer {
+        let reading = self.pulse.now
+        let text = self.metrics.text(
+            DaemonMetrics.Moment(
+                waitingAlerts: reading.waitingAlerts + reading.arriving,
+                isFrozen: reading.isFrozen,
+                heartbeat: Double(reading.handled.milliseconds) / 1_000,
+                lastRound: reading.lastRound.map { Double($0.milliseconds) / 1_000 }
+            )
+        )
+        return HTTPAnswer(200, text, contentType: "text/plain; version=0.0.4; charset=utf-8")
+    }
+
+    /// Why the daemon is not well, if it is not.
+    var trouble: String? {
+        let configuration = self.engine.configuration
+        return self.pulse.now.trouble(
+            at: self.engine.clock.now,
+            nodes: configuration.inventory.nodes.count { $0.monitor != nil },
+            staleAfter: configuration.watch.lifetime(watching: configuration.inventory)
+        )
+    }
+
+    private func health() -> HTTPAnswer {
+        self.trouble.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the watch makes progress\n")
+    }
+
+    private func readiness() -> HTTPAnswer {
+        if let trouble = self.trouble {
+            return HTTPAnswer(503, trouble + "\n")
+        }
+        // Heard by whoever was connected before.
+        if let deafness = self.pulse.now.deafness {
+            return HTTPAnswer(503, deafness + "\n")
+        }
+        return self.pulse.now.hasSeenAll
+            ? HTTPAnswer(200, "every node has been looked at\n")
+            : HTTPAnswer(503, "not every node has been looked at yet\n")
+    }
+
+    // MARK: What is sent to us
+
+    /// The refusal of a sender that may not post in Alertmanager's format, or `nil` if it may.
+    func refusal(ofAlertSender request: HTTPRequest) -> HTTPAnswer? {
+        guard let settings = self.settings else {
+            return HTTPAnswer(404, "alerts are not taken any more\n")
+        }
+        guard let key = settings.alertmanager else {
+            return HTTPAnswer(403, "no alerts are taken: 'http: { alertmanager: … }' does not say who may send them\n")
+        }
+        return self.refusal(of: request, key)
+    }
+
+    private func alertmanager(_ request: HTTPRequest) async -> HTTPAnswer {
+        if let refusal = self.refusal(ofAlertSender: request) {
+            return self.refused(request, refusal)
+        }
+        guard request.body.count > Self.inlineBytes else {
+            return await self.takeMessage(request)
+        }
+        return await withTaskExecutorPreference(globalConcurrentExecutor) { await self.takeLargeMessage(request) }
+    }
+
+    /// Larger messages are read on another thread than that of the sockets.
+    private static let inlineBytes = 64 << 10
+
+    @concurrent private func takeLargeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
+        await self.takeMessage(request)
+    }
+
+    private func webhook(_ name: String, _ request: HTTPRequest) async -> HTTPAnswer {
+        guard let webhook = self.settings?.webhooks.first(where: { $0.name == name }) else {
+            return self.refused(request, HTTPAnswer(404, "there is no webhook of this name\n"))
+        }
+        if let refusal = self.refusal(of: request, webhook.key) {
+            return self.refused(request, refusal)
+        }
+        let identifier: String
+        switch webhook.key {
+        // Signed once, taken once: whoever repeats a message repeats its signature.
+        case .signature: identifier = request.header(Self.signatureHeader) ?? ""
+        case .token, .open:
+            identifier = request.header("idempotency-key").map { Alert.keyMark + $0 } ?? self.nextIdentifier()
+        }
+        guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
+            return self.refused(request, HTTPAnswer(400, "an Idempotency-Key has at most 96 bytes\n"))
+        }
+        do throws(AlertReader.Refusal) {
+            return await self.take([try AlertReader.webhook(name, request.body, identifier: identifier)], of: request)
+        } catch {
+            return self.refused(request, HTTPAnswer(400, error.message + "\n"))
+        }
+    }
+
+    private static let signatureHeader = "x-selfheal-signature"
+
+    /// Why we do not believe who sent it, if we do not.
+    private func refusal(of request: HTTPRequest, _ key: HTTPSettings.Key) -> HTTPAnswer? {
+        switch key {
+        case .open: return nil
+        case .token(let secret):
+            let given = request.header("authorization") ?? ""
+            let isRight = Self.areSame("Bearer \(secret.reveal())", given)
+            return isRight
+                ? nil
+                : HTTPAnswer(
+                    401,
+                    "send the token: Authorization: Bearer …\n",
+                    headers: [HTTPHeader("WWW-Authenticate", "Bearer")]
+                )
+        case .signature(let secret):
+            guard let text = request.header("x-selfheal-timestamp"), let seconds = Int64(text),
+                let given = request.header(Self.signatureHeader)
+            else {
+                return HTTPAnswer(401, "sign the message: X-Selfheal-Timestamp and X-Selfheal-Signature\n")
+            }
+            let expected = MessageSignature.header(key: secret, unixSeconds: seconds, body: request.body)
+            guard Self.areSame(expected, given) else {
+                return HTTPAnswer(401, "the signature is not that of this message\n")
+            }
+            let now = (self.engine.clock.now + self.engine.clock.offset).milliseconds / 1_000
+            guard (now - Self.replayWindow...now + Self.replayWindow).contains(seconds) else {
+                return HTTPAnswer(
+                    401,
+                    "the message is older or newer than \(Self.replayWindow) seconds; compare the clocks\n"
+                )
+            }
+            return nil
+        }
+    }
+
+    /// Takes as long for a wrong text as for the right one, so that nobody can find it letter by letter.
+    static func areSame(_ expected: String, _ given: String) -> Bool {
+        let (left, right) = (ContentDigest(of: expected.utf8).bytes, ContentDigest(of: given.utf8).bytes)
+        return zip(left, right).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
+    }
+}

@@ -1,0 +1,72 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+package import RunVocabulary
+
+/// A person asks the engine that has the store to carry out a runbook.
+package enum StartRunRequest: Hashable, Sendable, Codable {
+    case carryOut(ManualRunOrder)
+}
+
+/// What is to be carried out; the nodes and the settings are those that the engine knows.
+package struct ManualRunOrder: Hashable, Sendable, Codable {
+    package var plan: Plan
+    package var parameters: [String: Fact]
+    /// Read where the engine is, as its user.
+    package var secrets: [String: SecretReference]?
+    /// The runbook as its author wrote it.
+    package var source: String
+    /// Whether it begins although another run of it has not ended, or left something in doubt.
+    package var isAnyway: Bool
+
+    package init(
+        plan: Plan,
+        parameters: [String: Fact],
+        secrets: [String: SecretReference]?,
+        source: String,
+        isAnyway: Bool
+    ) {
+        self.plan = plan
+        self.parameters = parameters
+        self.secrets = secrets
+        self.source = source
+        self.isAnyway = isAnyway
+    }
+}
+
+/// What whoever asked for a run is told of it, from its beginning to its end.
+package enum RunProgress: Hashable, Sendable, Codable {
+    /// It is written down and begins; somebody may hold everything back.
+    case began(RunBinding, freeze: String?)
+    /// An event as the journal has it. What follows from it the same machine works out at the other end.
+    case happened(kind: String, at: Instant, body: String)
+    case printed(effect: EffectID, isError: Bool, text: String)
+    /// With what it left in doubt, if it did.
+    case ended(RunOutcome, doubt: String?)
+    /// It stops where it is, and a person has to look.
+    case stopped(because: String)
+    /// It does not begin.
+    case refused(Refusal)
+
+    package struct Refusal: Hashable, Sendable, Codable, Error {
+        package enum Kind: String, Hashable, Sendable, Codable {
+            /// The engine drives runs of its own and takes no others.
+            case takesNone
+            /// Something of the order does not fit.
+            case askedWrongly
+            /// Who asks may not have it, or it must not be now.
+            case no
+        }
+
+        package var kind: Kind
+        package var text: String
+        package var help: String?
+
+        package init(_ kind: Kind, _ text: String, help: String? = nil) {
+            self.kind = kind
+            self.text = text
+            self.help = help
+        }
+    }
+}

@@ -1,0 +1,276 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+import RunVocabulary
+package import SelfhealConfiguration
+
+/// A place where a runbook asks for what the configuration does not have.
+package struct PreflightProblem: Hashable, Sendable {
+    /// Nothing when it is the runbook as a whole, as with its `targets`.
+    package var place: Place?
+    /// The selection that it is about, if it is about one.
+    package var selection: String?
+    /// The word of the step, or of the selection, that the configuration does not know.
+    package var word: String?
+    package var message: String
+    package var help: String
+    /// Whether it can turn out not to matter.
+    package var isWarning = false
+}
+
+/// Compares a runbook with the configuration that it is to run with, before anything starts.
+///
+/// All of this would come out in the course of the run too, one at a time and at night.
+package struct Preflight {
+    private let preview: PlanPreview
+    private let binding: RunBinding
+    private let people: [Person]
+    private let channels: [String]
+
+    package init(_ preview: PlanPreview, of binding: RunBinding, people: [Person], channels: [String]) {
+        self.preview = preview
+        self.binding = binding
+        self.people = people
+        self.channels = channels
+    }
+
+    /// In the order of the runbook.
+    package var misfits: [PreflightProblem] {
+        self.binding.plan.selections.flatMap(self.misfits) + self.unknownClusters
+            + self.preview.steps.flatMap(self.misfits)
+    }
+
+    // MARK: Nodes
+
+    private func misfits(of selection: Selection) -> [PreflightProblem] {
+        let inventory = self.binding.inventory
+        var misfits: [PreflightProblem] = []
+        for name in self.preview.unknownNodes(of: selection) {
+            misfits.append(
+                self.misfit(
+                    of: selection,
+                    "'\(selection.name)' names the node '\(name)', which is not there",
+                    self.knownNodes,
+                    word: "\(name)"
+                )
+            )
+        }
+        if let role = selection.role, !inventory.nodes.contains(where: { $0.roles.contains(role) }) {
+            let known = Set(inventory.nodes.flatMap(\.roles)).sorted().joined(separator: ", ")
+            let message = "'\(selection.name)' is empty: no node has the role '\(role)'"
+            let steps = self.preview.steps.filter {
+                self.hasNoTarget($0) && $0.state.action.selection == selection.name
+            }
+            let named = steps.prefix(Self.namedSteps).map(\.state.step.text).joined(separator: ", ")
+            let more = steps.count > Self.namedSteps ? ", …" : ""
+            let lacking = steps.isEmpty ? "" : ", and steps need one: \(named)\(more)"
+            var misfit = self.misfit(
+                of: selection,
+                message + lacking,
+                "roles of this configuration: \(known)",
+                word: role
+            )
+            misfit.isWarning = steps.isEmpty
+            // A Kafka cluster has ZooKeeper or controllers, so a runbook for both modes always has one empty selection.
+            let otherMode = ["zookeeper": "kraft_controller", "kraft_controller": "zookeeper"][role]
+            if !steps.isEmpty || !inventory.nodes.contains(where: { $0.roles.contains { $0 == otherMode } }) {
+                misfits.append(misfit)
+            }
+        }
+        return misfits
+    }
+
+    private func misfit(of selection: Selection, _ message: String, _ help: String, word: String) -> PreflightProblem {
+        PreflightProblem(place: nil, selection: selection.name, word: word, message: message, help: help)
+    }
+
+    private var unknownClusters: [PreflightProblem] {
+        let known = (self.binding.inventory.clusters ?? []).map(\.key)
+        let list = known.isEmpty ? "it has none" : "it has \(known.joined(separator: ", "))"
+        return (self.binding.plan.clusters ?? []).filter { !known.contains($0.name) }.map { cluster in
+            PreflightProblem(
+                place: cluster.place,
+                message: "the configuration has no cluster '\(cluster.name)'",
+                help: "write 'clusters: { \(cluster.name): { id: … } }' there; \(list)"
+            )
+        }
+    }
+
+    private var knownNodes: String {
+        "nodes of this configuration: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
+    }
+
+    private func misfits(of step: PlanPreview.Step) -> [PreflightProblem] {
+        let state = step.state
+        var found: [Problem] = []
+        // Of a selection that no node is in, that has been said once for all steps.
+        if self.hasNoTarget(step), !self.binding.plan.selections.contains(where: { $0.name == state.action.selection })
+        {
+            let help = "a step without targets is refused"
+            found.append(Problem("'\(state.step)' has no target: the list is empty", help))
+        }
+        switch state.action {
+        case .run(let action): found += self.problems(with: action, step)
+        case .approve(let action):
+            found += self.problems(withChannels: action.channels) + self.problems(with: action)
+        case .notify(let action): found += self.problems(withChannels: action.channels)
+        case .probe(let action): found += self.problems(with: action.probe, step)
+        case .wait(let action): found += self.problems(with: action.probe, step)
+        case .request, .choose, .parallel, .forEach, .call, .set, .pause, .finish: break
+        }
+        return found.map { PreflightProblem(place: state.place, word: $0.word, message: $0.message, help: $0.help) }
+    }
+
+    /// How many of the steps are named that an empty selection leaves without a target.
+    private static let namedSteps = 3
+
+    private func hasNoTarget(_ step: PlanPreview.Step) -> Bool {
+        if case .nodes(let nodes) = step.targets {
+            nodes.isEmpty && step.state.when == nil && !self.isLoop(step.state)
+        } else {
+            false
+        }
+    }
+
+    /// A loop over nothing does nothing, and that is fine.
+    private func isLoop(_ state: PlanState) -> Bool {
+        if case .forEach = state.action { true } else { false }
+    }
+
+    private struct Problem {
+        let message: String
+        let help: String
+        /// What of the step is to blame, where it is one word.
+        let word: String?
+
+        init(_ message: String, _ help: String, word: String? = nil) {
+            self.message = message
+            self.help = help
+            self.word = word
+        }
+    }
+
+    private func problems(with probe: ProbeSpecification, _ step: PlanPreview.Step) -> [Problem] {
+        if case .kubernetes = probe, self.binding.inventory.kubernetes == nil {
+            let help = "write 'kubernetes: { url: …, token: \"${file:…}\" }' there"
+            return [Problem("the configuration does not say where Kubernetes is asked", help)]
+        }
+        guard let port = probe.port else {
+            return []
+        }
+        let known = Set(self.binding.inventory.nodes.flatMap(\.ports.keys)).sorted().joined(separator: ", ")
+        return self.problems(
+            on: step,
+            where: { $0.port(named: port).flatMap(UInt16.init(exactly:)) == nil },
+            { "there is no port '\(port)' on \($0)" },
+            "ports of this configuration: \(known.isEmpty ? "none" : known); a number up to 65535 will do, too",
+            word: port
+        )
+    }
+
+    private func problems(with action: RunAction, _ step: PlanPreview.Step) -> [Problem] {
+        var problems = self.problems(
+            on: step,
+            where: { $0.ssh == nil },
+            { "commands cannot be sent to \($0): the configuration does not say how" },
+            "give it 'ssh:' with a user, a key and a pinned host key"
+        )
+        if case .service(let name, let verb) = action.command {
+            let nodes = (step.targets?.candidates ?? []).compactMap { self.binding.inventory[$0] }
+            let services = Set((nodes.flatMap(\.services) + self.binding.inventory.services).map(\.name)).sorted()
+            let known =
+                services.isEmpty ? "it has no 'services:'" : "services there: \(services.joined(separator: ", "))"
+            problems += self.problems(
+                on: step,
+                where: { self.binding.inventory.command(of: name, verb, on: $0) == nil },
+                { "there is no command to \(verb.rawValue) '\(name)' on \($0)" },
+                "the configuration says how services are started; \(known)",
+                word: name
+            )
+        }
+        return problems + (action.verify.map { self.problems(with: $0.probe, step) } ?? [])
+    }
+
+    /// What is wrong with the nodes that a step is about.
+    ///
+    /// Of computed targets each may be left out, so only what fits none of them is surely wrong.
+    private func problems(
+        on step: PlanPreview.Step,
+        where isWrong: (Node) -> Bool,
+        _ message: (String) -> String,
+        _ help: String,
+        word: String? = nil
+    ) -> [Problem] {
+        guard let targets = step.targets else {
+            return []
+        }
+        let nodes = targets.candidates.compactMap { self.binding.inventory[$0] }
+        let wrong = nodes.filter(isWrong)
+        let isCertain = if case .nodes = targets { true } else { false }
+        guard !wrong.isEmpty, isCertain || wrong.count == nodes.count else {
+            return []
+        }
+        return [Problem(message(wrong.map(\.name.text).joined(separator: ", ")), help, word: word)]
+    }
+
+    // MARK: People
+
+    private func problems(withChannels channels: [String]) -> [Problem] {
+        channels.filter { !self.channels.contains($0) }.map { channel in
+            let list =
+                self.channels.isEmpty ? "it has none" : "channels there: \(self.channels.joined(separator: ", "))"
+            let message = "nobody can be told by '\(channel)': the configuration has no such channel"
+            return Problem(message, list, word: channel)
+        }
+    }
+
+    private func problems(with action: ApproveAction) -> [Problem] {
+        let people = self.people
+        var problems: [Problem] = []
+        for approver in action.from where !people.contains(where: { $0.fits(approver) }) {
+            switch approver {
+            case .role(let role):
+                let known = Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
+                let help = "roles of 'people:': \(known.isEmpty ? "none" : known)"
+                problems.append(Problem("nobody has the role '\(role)'", help, word: approver.text))
+            case .person(let name):
+                let known = people.map(\.name.text).joined(separator: ", ")
+                let help = "people there: \(known.isEmpty ? "none" : known)"
+                problems.append(Problem("'people:' has no '\(name)'", help, word: approver.text))
+            }
+        }
+        let able = people.filter { person in action.from.contains { person.fits($0) } }.map(\.name)
+        guard problems.isEmpty else {
+            return problems
+        }
+        let others = able.filter { self.binding.requesterMayApprove || $0 != self.binding.requestedBy }
+        guard others.count < action.needed else {
+            return []
+        }
+        let who = action.from.map(\.text).joined(separator: ", ")
+        let message = "\(action.needed) of \(who) must approve, and there are \(able.count)"
+        guard able.count >= action.needed else {
+            return [Problem(message, "name more people with that role, or ask fewer of them")]
+        }
+        return [
+            Problem(
+                "\(message) with \(self.binding.requestedBy), who starts the run and so may not approve it",
+                "somebody else has to start it; 'security: { requester_may_approve: true }' allows it"
+            )
+        ]
+    }
+}
+
+extension PlanAction {
+    /// The selection that it is about, if its targets are one as it stands.
+    fileprivate var selection: String? {
+        switch self {
+        case .probe(let action): action.targets?.nodes.text
+        case .wait(let action): action.targets?.nodes.text
+        case .run(let action): action.targets?.nodes.text
+        case .request, .approve, .notify, .choose, .parallel, .forEach, .call, .set, .pause, .finish: nil
+        }
+    }
+}

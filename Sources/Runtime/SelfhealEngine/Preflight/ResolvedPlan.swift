@@ -1,0 +1,71 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunPlan
+import RunVocabulary
+package import RunbookSource
+package import SelfhealConfiguration
+
+/// A plan with the settings and defaults of a configuration in it.
+package struct ResolvedPlan: Sendable {
+    package let plan: Plan
+    /// What is wrong with the configuration as far as this runbook reads it; with an error, the plan is not the one that was meant.
+    package let diagnostics: [Diagnostic]
+
+    package init(_ plan: Plan, by configuration: SelfhealConfiguration) {
+        var settled = plan
+        let given = configuration.settings
+        var values = Dictionary(given.map { ($0.name.value, $0.value.value) }) { _, last in last }
+        for (_, setting) in plan.allSettings {
+            values[setting.name] = values[setting.name].map { configuration.secrets.text($0, as: setting.kind) }
+        }
+        var diagnostics: [Diagnostic] = []
+        for misfit in settled.settle(values) {
+            if let setting = given.last(where: { $0.name.value == misfit.setting.name }) {
+                diagnostics.append(.badSettingValue(setting, misfit.setting.kind, runbook: misfit.runbook))
+            }
+        }
+        // Other runbooks have other settings, so a strange name is a slip only if it is near one that is still to be given.
+        let declared = plan.allSettings.map(\.setting.name)
+        let open = declared.filter { values[$0] == nil }
+        for setting in given where !declared.contains(setting.name.value) {
+            if DidYouMean.slip(for: setting.name.value, among: open) != nil {
+                diagnostics.append(.unreadSetting(setting.name, runbook: plan.runbook, known: open))
+            }
+        }
+        diagnostics += Self.give(configuration.defaults, configuration.secrets, to: &settled)
+        self.plan = settled
+        self.diagnostics = diagnostics.inSourceOrder()
+    }
+
+    private static func give(
+        _ defaults: [GivenDefault],
+        _ secrets: ConfiguredSecrets,
+        to plan: inout Plan
+    ) -> [Diagnostic] {
+        let own = defaults.filter { $0.runbook.value == plan.runbook }
+        guard !own.isEmpty else {
+            let near = defaults.first { DidYouMean.slip(for: $0.runbook.value, among: [plan.runbook]) != nil }
+            return near.map { [.defaultsOfAnother($0.runbook, than: plan.runbook)] } ?? []
+        }
+        return own.compactMap { given in
+            guard let index = plan.parameters.firstIndex(where: { $0.name == given.name.value }) else {
+                return .defaultOfNothing(given, known: plan.parameters.map(\.name))
+            }
+            let text = secrets.text(given.value.value, as: plan.parameters[index].kind)
+            guard let value = ParameterText.fact(text, of: plan.parameters[index].kind) else {
+                return .badDefault(given, plan.parameters[index].kind)
+            }
+            plan.parameters[index].defaultValue = value
+            return nil
+        }
+    }
+}
+
+extension ConfiguredSecrets {
+    /// The text to read as a value of this kind; a number, a duration or an enum is not a secret, whatever its name.
+    fileprivate func text(_ text: String, as kind: PlanParameter.Kind) -> String {
+        var used: [Secret<String>] = []
+        return kind == .string ? text : (try? self.reveal(text, used: &used)) ?? text
+    }
+}

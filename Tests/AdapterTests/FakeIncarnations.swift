@@ -1,0 +1,18 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import HostCommands
+import Synchronization
+
+/// Remembers the incarnations of receipt folders as long as the test lasts.
+final class FakeIncarnations: IncarnationMemory {
+    private let places: Mutex<[String: String]> = Mutex([:])
+
+    func incarnation(at place: String) async throws -> String? {
+        self.places.withLock { $0[place] }
+    }
+
+    func remember(_ incarnation: String, at place: String) async throws {
+        self.places.withLock { $0[place] = incarnation }
+    }
+}

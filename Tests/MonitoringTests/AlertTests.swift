@@ -1,0 +1,198 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Runbooks that are started by what is sent to us.
+@Suite struct AlertTests {
+    private static func plan(_ autonomy: String = "automatic", trigger: String = "") throws -> Plan {
+        try PlanFixture.plan(
+            """
+            runbook: heal
+            parameters:
+              broker: { type: string }
+              count: { type: int, default: 1 }
+            targets:
+              nodes: { role: node }
+            triggers:
+              - alert: Down
+                labels: { severity: critical }
+                parameters: { broker: instance, count: count }
+                \(trigger)
+            autonomy: \(autonomy)
+            mass_failure: true
+            steps:
+              - id: tell
+                notify: { channels: [oncall], message: "${{ parameters.broker }} ${{ string(parameters.count) }}" }
+            """
+        )
+    }
+
+    private static func alert(
+        _ instance: String?,
+        count: String? = nil,
+        severity: String = "critical",
+        besides others: [String: String] = [:]
+    ) -> Alert {
+        var labels = others.merging(["alertname": "Down", "severity": severity]) { $1 }
+        labels["instance"] = instance
+        labels["count"] = count
+        return Alert(kind: .alert, name: "Down", labels: labels, isFiring: true, began: "t")
+    }
+
+    private static func accepted(_ number: Int64, _ alert: Alert) -> AcceptedAlert {
+        AcceptedAlert(number: number, runbook: "heal", alert: alert, at: Instant(milliseconds: 0))
+    }
+
+    private static func watching(_ plan: Plan, _ change: (inout MonitorSettings) -> Void = { _ in }) -> Watching {
+        Watching([plan], settings: Watching.settings(change))
+    }
+
+    @Test func `an alert starts its runbook at once, with its labels as parameters`() throws {
+        var watching = Self.watching(try Self.plan())
+        watching.send(.alerted([Self.accepted(7, Self.alert("k1:9092", count: "3"))], at: watching.now))
+        let launch = try #require(watching.launches.first)
+        #expect(launch.parameters == ["broker": .string("k1:9092"), "count": .int(3)])
+        #expect(launch.alert?.number == 7)
+        #expect(watching.machine.waitingAlerts == 0)
+        #expect(watching.decision()?.kind == .started)
+    }
+
+    @Test func `a label that is missing, or no value, is an answer that names it`() throws {
+        var watching = Self.watching(try Self.plan())
+        watching.send(.alerted([Self.accepted(1, Self.alert(nil))], at: watching.now))
+        watching.send(.alerted([Self.accepted(2, Self.alert("k1", count: "many"))], at: watching.now))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.answered.map(\.number) == [1, 2])
+        #expect(watching.answered[0].text.contains("no label 'instance'"))
+        #expect(watching.answered[1].text.contains("its label 'count' is no value of 'count'"))
+        #expect(watching.told.count == 2)
+    }
+
+    @Test func `what nobody watches any more is answered, and not kept for ever`() throws {
+        var watching = Self.watching(try Self.plan())
+        watching.send(.alerted([Self.accepted(1, Self.alert("k1", severity: "info"))], at: watching.now))
+        watching.wait(.minutes(61))
+        #expect(watching.answered.map(\.number) == [1])
+        #expect(watching.machine.waitingAlerts == 0)
+    }
+
+    @Test func `two subjects run beside each other, the same one after itself`() throws {
+        var watching = Self.watching(try Self.plan()) { $0.cooldown = .minutes(1) }
+        let (one, two) = (Self.alert("k1"), Self.alert("k2"))
+        watching.send(
+            .alerted([Self.accepted(1, one), Self.accepted(2, two), Self.accepted(3, one)], at: watching.now)
+        )
+        #expect(watching.launches.compactMap { $0.alert?.number } == [1, 2])
+        #expect(watching.machine.waitingAlerts == 1)
+        watching.end(1)
+        #expect(watching.launches.count == 2, "it rests")
+        watching.wait(.minutes(2))
+        #expect(watching.launches.compactMap { $0.alert?.number } == [1, 2, 3])
+        // The second about the same within the hour is asked about.
+        #expect(watching.launches.last?.plan.states.first?.state.step.text == "may_it_start")
+    }
+
+    @Test func `no more than so many begin, however many come`() throws {
+        var watching = Self.watching(try Self.plan()) { settings in
+            settings.concurrentRuns = 100
+            settings.limit = 5
+            settings.alertExpiry = .minutes(120)
+        }
+        let alerts = (1...2_000).map { Self.accepted(Int64($0), Self.alert("k\($0)")) }
+        watching.send(.alerted(alerts, at: watching.now))
+        #expect(watching.launches.count == 5)
+        #expect(watching.machine.waitingAlerts == 1_995)
+        #expect(watching.decision()?.reason.contains("the limit of all together is 5") == true)
+        #expect(watching.told.count == 1, "\(watching.told)")
+        watching.wait(.minutes(61))
+        #expect(watching.launches.count == 10)
+    }
+
+    @Test func `a freeze holds alerts, and lets them go when it is lifted`() throws {
+        var watching = Self.watching(try Self.plan())
+        watching.send(.froze(Freeze(by: "ada", because: "change", since: watching.now), at: watching.now))
+        watching.send(.alerted([Self.accepted(1, Self.alert("k1"))], at: watching.now))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains("frozen by ada") == true)
+        watching.send(.thawed(by: "ada", at: watching.now))
+        #expect(watching.launches.count == 1)
+    }
+
+    @Test func `what is over is not begun, and a run under way is spoken of`() throws {
+        var watching = Self.watching(try Self.plan()) { $0.concurrentRuns = 1 }
+        let (one, two) = (Self.alert("k1"), Self.alert("k2"))
+        watching.send(.alerted([Self.accepted(1, one), Self.accepted(2, two)], at: watching.now))
+        #expect(watching.launches.count == 1)
+        watching.send(.resolved([one, two], at: watching.now))
+        #expect(watching.machine.waitingAlerts == 0)
+        #expect(watching.notes.contains(.cleared("run-1", one.text)))
+        #expect(watching.told.contains { $0.contains("is over") })
+        watching.end(1)
+        watching.wait(.minutes(90))
+        #expect(watching.launches.count == 1)
+    }
+
+    @Test func `observing starts nothing and is an answer`() throws {
+        var watching = Self.watching(try Self.plan("observe"))
+        watching.send(.alerted([Self.accepted(1, Self.alert("k1"))], at: watching.now))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.answered.map(\.number) == [1])
+        #expect(watching.decision()?.kind == .observed)
+    }
+
+    @Test func `what an earlier life left waiting starts in the next`() throws {
+        let watching = Watching([try Self.plan()], alerts: [Self.accepted(4, Self.alert("k1"))])
+        #expect(watching.launches.map(\.alert?.number) == [4])
+    }
+
+    // Goal: what an alert has besides what its runbook reads makes it no other heal.
+    @Test func `labels that the runbook does not read free nobody from cool-down and brake`() throws {
+        var watching = Self.watching(try Self.plan()) { settings in
+            settings.cooldown = .minutes(1)
+            settings.concurrentRuns = 100
+        }
+        for delivery in 1...20 {
+            let alert = Self.alert("k7", besides: ["delivery": "\(delivery)"])
+            watching.send(.alerted([Self.accepted(Int64(delivery), alert)], at: watching.now))
+        }
+        #expect(watching.launches.count == 1)
+        watching.end(1)
+        watching.wait(.minutes(2))
+        #expect(watching.launches.count == 2)
+        #expect(watching.launches.last?.plan.states.first?.state.step.text == "may_it_start")
+        watching.end(2)
+        watching.send(.alerted([Self.accepted(22, Self.alert("k7", besides: ["delivery": "22"]))], at: watching.now))
+        watching.wait(.minutes(2))
+        #expect(watching.launches.count == 2)
+        #expect(watching.decision()?.kind == .refused)
+        // Another broker is another matter.
+        watching.send(.alerted([Self.accepted(21, Self.alert("k8"))], at: watching.now))
+        #expect(watching.launches.count == 3)
+    }
+
+    @Test func `a run for one of two alerts is told when that one is over, whatever the runbook reads of it`() throws {
+        var watching = Self.watching(try Self.plan())
+        let alert = Self.alert("k1", besides: ["zone": "a"])
+        watching.send(.alerted([Self.accepted(1, alert)], at: watching.now))
+        watching.send(.resolved([Self.alert("k1")], at: watching.now))
+        #expect(watching.notes.isEmpty)
+        watching.send(.resolved([alert], at: watching.now))
+        #expect(watching.notes == [.cleared("run-1", alert.text)])
+    }
+
+    // MARK: Reading
+
+    @Test func `a webhook's texts, numbers and truth values are labels`() throws {
+        let body = #"{"service":"shop","count":3,"late":true,"more":{"a":1},"status":"firing"}"#
+        let alert = try AlertReader.webhook("deploy", Array(body.utf8), identifier: "i")
+        #expect(alert.labels.map { "\($0.name)=\($0.value)" } == ["count=3", "late=true", "service=shop"])
+        #expect(alert.isFiring)
+        #expect(!(try AlertReader.webhook("deploy", Array(#"{"status":"resolved"}"#.utf8), identifier: "i").isFiring))
+        #expect(try AlertReader.webhook("deploy", [], identifier: "i").labels.isEmpty)
+    }
+}

@@ -1,0 +1,54 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Failures that go on while nobody watches for a moment.
+@Suite struct HeldTests {
+    private static let down: [String: Fact] = ["serving": .bool(false), "answered": .bool(false)]
+
+    /// A condition that must hold for five minutes, and has for two when the first watch ends.
+    private static func interrupted() throws -> Watching {
+        var first = Watching([try Watching.plan(trigger: "for: 5m")], answers: ["n1": self.down])
+        first.wait(.minutes(2))
+        #expect(first.machine.memory.count == 1)
+        return first
+    }
+
+    private static func next(after first: Watching, _ pause: Milliseconds, n1: [String: Fact]) throws -> Watching {
+        Watching(
+            [try Watching.plan(trigger: "for: 5m")],
+            watchedUntil: first.now,
+            memory: first.machine.memory,
+            answers: ["n1": n1],
+            at: first.now + pause
+        )
+    }
+
+    @Test func `a restart does not begin a failure anew`() throws {
+        var second = try Self.next(after: try Self.interrupted(), .seconds(10), n1: Self.down)
+        second.wait(.minutes(2))
+        #expect(second.launches.isEmpty)
+        second.wait(.minutes(1))
+        #expect(second.launches.count == 1)
+    }
+
+    @Test func `what nobody saw for long, or was over in between, begins anew`() throws {
+        let first = try Self.interrupted()
+        var late = try Self.next(after: first, .minutes(2), n1: Self.down)
+        late.wait(.minutes(4))
+        #expect(late.launches.isEmpty)
+        late.wait(.minutes(2))
+        #expect(late.launches.count == 1)
+
+        var mended = try Self.next(after: first, .seconds(10), n1: ["serving": .bool(true)])
+        mended.wait(.seconds(15))
+        #expect(mended.machine.memory.isEmpty)
+        mended.answer(Self.down, from: "n1")
+        mended.wait(.minutes(4))
+        #expect(mended.launches.isEmpty)
+    }
+}

@@ -1,0 +1,25 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import Testing
+
+/// Fewer nodes than before: a decision or a mistake.
+@Suite struct InventoryLossTests {
+    private func names(_ range: ClosedRange<Int>) -> [String] {
+        range.map { "n\($0)" }
+    }
+
+    @Test func `a fifth may go at once, and one may always`() {
+        #expect(InventoryLoss(from: self.names(1...10), to: self.names(1...8)) == nil)
+        #expect(InventoryLoss(from: self.names(1...3), to: self.names(1...2)) == nil)
+        #expect(InventoryLoss(from: [], to: self.names(1...2)) == nil)
+        #expect(InventoryLoss(from: self.names(1...3), to: self.names(1...30)) == nil)
+    }
+
+    @Test func `more than that is said with the numbers, whoever came instead`() {
+        let loss = InventoryLoss(from: self.names(1...10), to: self.names(1...7) + ["m1", "m2", "m3"])
+        #expect(loss?.text.hasPrefix("the configuration has lost 3 of its 10 nodes at once (n8, n9, n10)") == true)
+        #expect(InventoryLoss(from: self.names(1...3), to: []) != nil)
+    }
+}

@@ -1,0 +1,76 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// Heals that can wait until the cluster has less to do.
+@Suite struct LoadTests {
+    private static let down: [String: Fact] = ["serving": .bool(false)]
+
+    private static func watching(unless: LoadRule.Reading? = nil) throws -> Watching {
+        let loads = [LoadRule.Reading(query: "busy", above: 80), LoadRule.Reading("memory", query: "full", above: 90)]
+        return Watching(
+            [try Watching.plan()],
+            settings: Watching.settings { $0.load = LoadRule(url: "http://p", loads: loads, unless: unless) }
+        )
+    }
+
+    /// Tells the load again and again, as the daemon does.
+    private func wait(_ watching: inout Watching, load: Double?, memory: Double = 0, critical: Double? = nil) {
+        let answers = ["busy": load, "full": memory, "bad": critical].mapValues { number in
+            number.map(LoadReading.Answer.number) ?? .problem("timed out")
+        }
+        for _ in 1...6 {
+            let reading = LoadReading(answers, at: watching.now)
+            watching.send(.loadRead(reading))
+            watching.wait(.seconds(10))
+        }
+    }
+
+    @Test func `what would start waits for the load to pass`() throws {
+        var watching = try Self.watching()
+        watching.answer(Self.down, from: "n1")
+        self.wait(&watching, load: 91.25)
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains("the load of the cluster is 91.3, above 80") == true)
+        watching.send(.loadRead(LoadReading(["busy": .number(80), "full": .number(90)], at: watching.now)))
+        #expect(watching.launches.count == 1)
+    }
+
+    @Test func `one reading that is too high is enough, whatever is unknown of the others`() throws {
+        var watching = try Self.watching()
+        watching.answer(Self.down, from: "n1")
+        self.wait(&watching, load: nil, memory: 97)
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains("memory is 97, above 90") == true)
+    }
+
+    @Test func `partitions in danger do not wait`() throws {
+        var watching = try Self.watching(unless: LoadRule.Reading(query: "bad", above: 0))
+        watching.answer(Self.down, from: "n1")
+        self.wait(&watching, load: 95, critical: 0)
+        #expect(watching.decision()?.reason.contains("what would override that is 0, not above 0") == true)
+        self.wait(&watching, load: 95, critical: 3)
+        #expect(watching.launches.count == 1)
+        #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "done")
+    }
+
+    @Test func `where the load cannot be told people decide`() throws {
+        var watching = try Self.watching()
+        watching.answer(Self.down, from: "n1")
+        self.wait(&watching, load: nil)
+        #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
+        #expect(watching.decision()?.reason.contains("cannot be told: timed out") == true)
+    }
+
+    @Test func `a runbook that was not rehearsed well asks first, and says why`() throws {
+        var watching = Watching([try Watching.plan()], objection: "its test 'a' fails")
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
+        #expect(watching.decision()?.reason.hasSuffix("people are asked first: its test 'a' fails") == true)
+    }
+}

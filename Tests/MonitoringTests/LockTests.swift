@@ -1,0 +1,97 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// Runbooks that lock the same wait for one another where nothing is lost by it.
+@Suite struct LockTests {
+    private static let down: [String: Fact] = ["serving": .bool(false)]
+
+    private static func locking(_ name: String, autonomy: String = "automatic") throws -> Plan {
+        try Watching.plan(name, autonomy: autonomy, head: "mass_failure: true\nlocks: [cluster]")
+    }
+
+    private static func answering(_ name: String) throws -> Plan {
+        try PlanFixture.plan(
+            """
+            runbook: \(name)
+            triggers:
+              - alert: Down
+            autonomy: automatic
+            locks: [cluster]
+            steps:
+              - id: done
+                finish: { outcome: succeeded }
+            """
+        )
+    }
+
+    private static func alert(_ number: Int64, for runbook: String) -> AcceptedAlert {
+        let alert = Alert(kind: .alert, name: "Down", labels: ["alertname": "Down"], isFiring: true, began: "t")
+        return AcceptedAlert(number: number, runbook: runbook, alert: alert, at: Instant(milliseconds: 0))
+    }
+
+    @Test func `an alert whose runbook finds its lock taken stays in line until it is free, and people hear of it`()
+        throws
+    {
+        var watching = Watching(
+            [try Self.answering("first"), try Self.answering("second")],
+            settings: Watching.settings { $0.alertExpiry = .minutes(120) }
+        )
+        watching.send(.alerted([Self.alert(1, for: "first"), Self.alert(2, for: "second")], at: watching.now))
+        #expect(watching.launches.map(\.plan.runbook) == ["first"])
+        #expect(watching.machine.waitingAlerts == 1)
+        let reason = watching.decision(on: "second")?.reason ?? ""
+        #expect(reason.contains("run run-1 of 'first' has the lock 'cluster'"), "\(reason)")
+        #expect(watching.told.count == 1)
+        watching.wait(.minutes(30))
+        #expect(watching.told.count == 1)
+        watching.wait(.minutes(40))
+        #expect(watching.told.count == 2, "what takes long is told again")
+        watching.end(1)
+        #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
+    }
+
+    @Test func `a condition is healed when the lock is free again`() throws {
+        var watching = Watching([try Self.locking("first"), try Self.locking("second")])
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(2))
+        #expect(watching.launches.map(\.plan.runbook) == ["first"])
+        #expect(watching.decision(on: "second")?.kind == .held)
+        watching.end(1)
+        #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
+    }
+
+    @Test func `who is still asked whether to begin locks nobody out`() throws {
+        var watching = Watching([try Self.locking("slow", autonomy: "approve"), try Self.answering("quick")])
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.launches.map(\.plan.runbook) == ["slow"])
+        watching.send(.runWaits(watching.run(1), true, at: watching.now))
+        watching.send(.alerted([Self.alert(1, for: "quick")], at: watching.now))
+        #expect(watching.launches.map(\.plan.runbook) == ["slow", "quick"])
+        // From the answer on the lock is theirs.
+        watching.end(2)
+        watching.send(.runWaits(watching.run(1), false, at: watching.now))
+        watching.wait(.minutes(11))
+        watching.send(.alerted([Self.alert(2, for: "quick")], at: watching.now))
+        #expect(watching.launches.count == 2)
+        #expect(watching.decision(on: "quick")?.reason.contains("has the lock 'cluster'") == true)
+    }
+
+    @Test func `a run that a person asked for has its locks, too`() throws {
+        var watching = Watching([try Self.locking("heal")])
+        watching.send(
+            .asked("hers", runbook: "other", by: "ada", isAnyway: false, locks: ["cluster"], at: watching.now)
+        )
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.launches.isEmpty)
+        watching.send(.runEnded("hers", .succeeded, at: watching.now))
+        #expect(watching.launches.count == 1)
+    }
+}

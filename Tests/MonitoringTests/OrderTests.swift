@@ -1,0 +1,147 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunVocabulary
+import Testing
+
+/// What starts first when not everything may start at once.
+@Suite struct OrderTests {
+    private static let down: [String: Fact] = ["serving": .bool(false)]
+
+    /// A runbook that starts for one node alone.
+    private static func plan(_ name: String, _ severity: String, for node: String) throws -> Plan {
+        var plan = try Watching.plan(name, head: "severity: \(severity)\nmass_failure: true")
+        plan.selections = [Selection(name: "nodes", nodes: [NodeName(node)])]
+        return plan
+    }
+
+    private static func one(_ plans: [Plan]) -> Watching {
+        Watching(
+            plans,
+            settings: Watching.settings {
+                $0.concurrentRuns = 1
+                $0.panicThreshold = 100
+            }
+        )
+    }
+
+    @Test func `of the same severity the one that has waited longest goes first`() throws {
+        var watching = Self.one([
+            try Self.plan("busy", "critical", for: "n1"), try Self.plan("late", "warning", for: "n2"),
+            try Self.plan("early", "warning", for: "n3"),
+        ])
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        watching.answer(Self.down, from: "n3")
+        watching.wait(.minutes(2))
+        watching.answer(Self.down, from: "n2")
+        watching.wait(.minutes(2))
+        #expect(watching.launches.map(\.plan.runbook) == ["busy"])
+        #expect(watching.queue == ["early", "late"])
+        watching.end(1)
+        #expect(watching.launches.map(\.plan.runbook) == ["busy", "early"])
+    }
+
+    @Test func `a critical runbook overtakes one that came shortly before, and none that has waited for long`() throws {
+        for (head, order) in [(Milliseconds.minutes(3), ["grave", "small"]), (.minutes(25), ["small", "grave"])] {
+            var watching = Self.one([
+                try Self.plan("busy", "critical", for: "n1"), try Self.plan("grave", "critical", for: "n2"),
+                try Self.plan("small", "info", for: "n3"),
+            ])
+            watching.answer(Self.down, from: "n1")
+            watching.wait(.minutes(1))
+            watching.answer(Self.down, from: "n3")
+            watching.wait(head)
+            watching.answer(Self.down, from: "n2")
+            watching.wait(.minutes(1))
+            #expect(watching.queue == order)
+        }
+    }
+}
+
+/// Runs that people ask for, and those of an earlier life.
+@Suite struct OtherRunsTests {
+    private static let down: [String: Fact] = ["serving": .bool(false)]
+
+    private func ask(_ watching: inout Watching, _ run: RunID, isAnyway: Bool = false) {
+        watching.send(.asked(run, runbook: "heal", by: "ada", isAnyway: isAnyway, at: watching.now))
+    }
+
+    @Test func `what a person asks for begins at once, and no trigger starts the same beside it`() throws {
+        var watching = Watching([try Watching.plan()])
+        watching.wait(.seconds(30))
+        self.ask(&watching, "hers")
+        #expect(watching.carriedOut == ["hers"])
+        #expect(watching.decision()?.reason == "ada asked for run hers")
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(2))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.decision()?.reason.contains("run hers of it has not ended") == true)
+        watching.send(.runEnded("hers", .succeeded, at: watching.now))
+        watching.wait(.minutes(5))
+        #expect(watching.decision()?.reason.contains("it rests for 10m") == true)
+    }
+
+    @Test func `a second run is refused while one has not ended, unless the person insists`() throws {
+        var watching = Watching([try Watching.plan()])
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        self.ask(&watching, "hers")
+        #expect(watching.declined.map(\.because) == ["'heal' has not ended: run-1"])
+        self.ask(&watching, "anyway", isAnyway: true)
+        #expect(watching.carriedOut == ["anyway"])
+    }
+
+    @Test func `people's runs neither take a place of the triggered ones nor count as heals that did not help`() throws
+    {
+        var watching = Watching(
+            [try Watching.plan()],
+            settings: Watching.settings {
+                $0.concurrentRuns = 1
+                $0.cooldown = .zero
+            }
+        )
+        for number in 1...3 {
+            self.ask(&watching, RunID("hers-\(number)"))
+            watching.send(.runEnded(RunID("hers-\(number)"), .succeeded, at: watching.now))
+        }
+        watching.send(.asked("other", runbook: "other", by: "ada", isAnyway: false, at: watching.now))
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.launches.count == 1)
+        #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "done")
+    }
+
+    /// A run that a condition started before the daemon ended.
+    private static let taken: KnownRun = {
+        var run = KnownRun(run: "old", runbook: "heal", began: Instant(milliseconds: 0))
+        run.isForCondition = true
+        run.isTakenUp = true
+        return run
+    }()
+
+    @Test func `a condition that a run of an earlier life is healing starts no second one`() throws {
+        let moment = Instant(milliseconds: 60_000)
+        var watching = Watching([try Watching.plan()], runs: [Self.taken], down: ["n1"], at: moment)
+        watching.wait(.minutes(1))
+        #expect(watching.decision()?.reason.hasSuffix("run old was started for it before") == true)
+        watching.send(.runEnded("old", .succeeded, at: watching.now))
+        watching.wait(.minutes(30))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.told.contains { $0.contains("still holds") })
+    }
+
+    @Test func `one that was over in between is another matter`() throws {
+        var watching = Watching([try Watching.plan()], runs: [Self.taken], at: Instant(milliseconds: 60_000))
+        watching.wait(.minutes(1))
+        #expect(watching.notes.contains { if case .cleared("old", _) = $0 { true } else { false } })
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.decision()?.reason.contains("run old of it has not ended") == true)
+        watching.send(.runEnded("old", .succeeded, at: watching.now))
+        watching.wait(.minutes(11))
+        #expect(watching.launches.count == 1)
+    }
+}

@@ -1,0 +1,139 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunPlan
+import RunTestSupport
+import RunVocabulary
+import Testing
+
+/// What people hear of, and that what matters reaches them.
+@Suite struct TellingTests {
+    private static let down: [String: Fact] = ["serving": .bool(false)]
+    private static let up: [String: Fact] = ["serving": .bool(true)]
+
+    /// One member is known to be down, and of two nobody knows.
+    private static func quorum(_ name: String, trigger: String = "for: 60s") throws -> Plan {
+        var plan = try Watching.plan(name, trigger: trigger)
+        let quorum = try PlanFixture.plan(
+            """
+            runbook: \(name)
+            targets:
+              nodes: { role: node }
+            triggers:
+              - condition: size(nodes.filter(n, n.serving)) < 3
+                \(trigger)
+            steps:
+              - id: done
+                finish: { outcome: succeeded }
+            """
+        )
+        plan.triggers = quorum.triggers
+        return plan
+    }
+
+    @Test func `a trigger that cannot be told for longer than it must hold is told to people, once and for all`() throws
+    {
+        var watching = Watching([try Self.quorum("one"), try Self.quorum("two", trigger: "for: 5m")], nodes: 5)
+        watching.wait(.minutes(1))
+        watching.answer(Self.down, from: "n1")
+        watching.answer(Watching.silence, from: "n2", "n3")
+        watching.wait(.seconds(45))
+        #expect(watching.told.isEmpty)
+        watching.wait(.minutes(2))
+        #expect(watching.launches.isEmpty)
+        #expect(watching.told.count == 1)
+        let text = watching.told.first ?? ""
+        #expect(
+            text.hasPrefix("Nobody can tell whether these must start, and so they do not: 'one' (whether "),
+            "\(text)"
+        )
+        #expect(text.contains("'two' (whether ") && text.contains("timed out"), "\(text)")
+        watching.wait(.minutes(60))
+        #expect(watching.told.count == 1)
+        watching.answer(Self.up, from: "n2", "n3")
+        watching.wait(.minutes(1))
+        watching.answer(Watching.silence, from: "n2", "n3")
+        watching.wait(.minutes(2))
+        #expect(watching.told.count == 2, "it is another silence")
+    }
+
+    @Test func `a look that comes late is no silence`() throws {
+        var watching = Watching([try Self.quorum("one", trigger: "for: 1s")], nodes: 5)
+        watching.wait(.minutes(1))
+        for _ in 0..<5 {
+            watching.answer(Watching.silence, from: "n1", "n2", "n3")
+            watching.wait(.seconds(10))
+            watching.answer(Self.up, from: "n1", "n2", "n3")
+            watching.wait(.seconds(20))
+        }
+        #expect(!watching.told.contains { $0.hasPrefix("Nobody can tell") })
+    }
+
+    @Test func `a node that cannot be seen from the beginning is in the log`() {
+        var watching = Watching([], answers: ["n2": ["problem": .string("Network is unreachable")]])
+        watching.wait(.seconds(20))
+        #expect(watching.notes == [.health("n2", .unknown, problem: "Network is unreachable")])
+    }
+
+    // Goal: a storm of alerts does not take the word that a heal did not help.
+    // Method: thirty alerts that start one after the other, each of which makes the next one wait anew, then a condition whose run did not help.
+    @Test func `what waits does not crowd out what went wrong`() throws {
+        let alerting = try PlanFixture.plan(
+            """
+            runbook: alerting
+            parameters: { broker: { type: string } }
+            triggers:
+              - alert: Down
+                parameters: { broker: instance }
+            autonomy: automatic
+            steps:
+              - id: tell
+                notify: { channels: [oncall], message: "${{ parameters.broker }}" }
+            """
+        )
+        let settings = Watching.settings {
+            $0.limit = 1_000
+            $0.concurrentRuns = 1
+        }
+        var watching = Watching([alerting, try Watching.plan()], settings: settings)
+        watching.wait(.minutes(1))
+        let alerts = (1...60).map { number in
+            AcceptedAlert(
+                number: Int64(number),
+                runbook: "alerting",
+                alert: Alert(
+                    kind: .alert,
+                    name: "Down",
+                    labels: ["instance": "k\(number)"],
+                    isFiring: true,
+                    began: "t"
+                ),
+                at: watching.now
+            )
+        }
+        for number in 1...30 {
+            watching.send(.alerted([alerts[2 * number - 2], alerts[2 * number - 1]], at: watching.now))
+            watching.end(2 * number - 1)
+            watching.end(2 * number)
+        }
+        #expect(watching.launches.count == 60)
+        #expect(watching.told.count { $0.hasPrefix("'alerting' waits") } == 1)
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        watching.end(61)
+        watching.wait(.minutes(2))
+        #expect(watching.told.contains { $0.contains("still holds") }, "\(watching.told)")
+    }
+
+    @Test func `what is left out is in the log`() throws {
+        let plans = try (1...15).map { try Watching.plan("heal-\($0)", autonomy: "observe") }
+        var watching = Watching(plans)
+        watching.answer(Self.down, from: "n1")
+        watching.wait(.minutes(1))
+        #expect(watching.told.count == 10)
+        let untold = watching.notes.compactMap { if case .untold(let notice) = $0 { notice.message } else { nil } }
+        #expect(untold.count == 5)
+        #expect(Set(untold + watching.told).count == 15)
+    }
+}
