@@ -120,7 +120,7 @@ let package = Package(
         module(
             "Language/SelfhealConfiguration",
             [
-                "CELExpressions", "Monitoring", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "CELExpressions", "CronCalendar", "Monitoring", "RunPlan", "RunVocabulary", "RunbookCompiler",
                 "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
@@ -157,15 +157,15 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "Monitoring", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
-                "LiveProbes", "Notifications", "Probes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
+                "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands", "LiveProbes",
+                "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
                 "RunVocabulary", "RunbookSource", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "Monitoring", "HTTPService", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "HTTPService", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
                 "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
             ]
         ),
@@ -173,7 +173,7 @@ let package = Package(
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["RunVocabulary"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
-        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "RunVocabulary"]),
+        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "CLinux", "RunVocabulary"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary"]),
         module(
             "Adapters/HTTPRequests",
@@ -188,7 +188,7 @@ let package = Package(
                 "RunVocabulary", "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
             ]
         ),
-        wrapper("Adapters/Probes/Probes", ["RunVocabulary"]),
+        wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Probes", "RunVocabulary"]),
         module(
@@ -222,15 +222,15 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "CELExpressions", "CPages", "Monitoring", "CurlTransfer", "Doctor", "DoctorChecks",
-                "HostCommands", "LanguageServer", "LiveProbes", "Notifications", "LabBrokers", "LabCluster",
-                "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator", "RunVerifier",
-                "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "ArgumentParser", "CELExpressions", "CLinux", "CPages", "CurlTransfer", "Doctor", "DoctorChecks",
+                "HostCommands", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Monitoring",
+                "Notifications", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
+                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon",
                 "SelfhealEngine", "Subprocess", "SystemIO",
             ]
         ),
-        module("CLI/LabCluster", ["LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
+        module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
         module("CLI/LabBrokers"),
 
         // System: C code and system libraries.
@@ -291,14 +291,14 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LiveProbes", "LabBrokers", "Probes", "RunCore", "RunJournal", "RunPlan",
-                "RunPorts", "RunVocabulary", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+                "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "RunVocabulary", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),
         tests(
             "MonitoringTests",
-            ["CELExpressions", "Monitoring", "CronCalendar", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
+            ["CELExpressions", "CronCalendar", "Monitoring", "RunCore", "RunPlan", "RunTestSupport", "RunVocabulary"]
         ),
         tests("CommandReceiptsTests", ["CommandReceipts", "TestSupport"]),
         tests(
@@ -396,7 +396,7 @@ let package = Package(
         tests(
             "SelfhealConfigurationTests",
             [
-                "Monitoring", "CronCalendar", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "CronCalendar", "Monitoring", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML",
                 "SelfhealConfiguration", "TestSupport",
             ]
         ),
@@ -411,7 +411,7 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "Monitoring", "ControlSocket", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
+                "ControlSocket", "Monitoring", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
                 "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
                 "TestSupport",
             ]
