@@ -171,10 +171,10 @@ let package = Package(
         ),
 
         // Adapters: everything that touches hosts and outside services.
-        wrapper("Adapters/SystemIO", ["RunVocabulary"]),
+        wrapper("Adapters/SystemIO", ["CLinux", "RunVocabulary"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
-        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "CLinux", "RunVocabulary"]),
-        wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary"]),
+        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "CLinux", "RunVocabulary", "SystemIO"]),
+        wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
         module(
             "Adapters/HTTPRequests",
             ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
@@ -188,7 +188,7 @@ let package = Package(
                 "RunVocabulary", "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
             ]
         ),
-        wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary"]),
+        wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
         module("Adapters/Probes/ProbeKafka", ["Probes", "RunVocabulary"]),
         module(
@@ -230,7 +230,7 @@ let package = Package(
                 "SelfhealEngine", "Subprocess", "SystemIO",
             ]
         ),
-        module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary"]),
+        module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
         module("CLI/LabBrokers"),
 
         // System: C code and system libraries.
@@ -331,7 +331,7 @@ let package = Package(
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),
         tests("ProbeZooKeeperTests", ["ProbeZooKeeper", "Probes", "RunVocabulary", "TestSupport"]),
-        tests("ProbesTests", ["Probes", "RunVocabulary", "TestSupport"]),
+        tests("ProbesTests", ["Probes", "RunVocabulary", "SystemIO", "TestSupport"]),
         tests(
             "RunCoreTests",
             [

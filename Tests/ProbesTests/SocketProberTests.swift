@@ -3,6 +3,7 @@
 
 import Glibc
 import Synchronization
+import SystemIO
 import Testing
 
 @testable import Probes

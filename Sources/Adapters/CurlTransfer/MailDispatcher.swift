@@ -3,6 +3,7 @@
 
 internal import CLibcurl
 internal import Synchronization
+import SystemIO
 
 /// Sends each mail on a thread of its own.
 ///
@@ -35,7 +36,7 @@ final class MailDispatcher: Sendable {
             return nil
         }
         if let refusal { return transfer.settle(.failure(refusal)) }
-        let isStarted = DriverThread.start {
+        let isStarted = BackgroundThread.start(name: "curl.mail") {
             Self.carry(transfer)
             self.leave(transfer)
         }

@@ -4,6 +4,7 @@
 internal import CLibcurl
 internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// A connection over TLS for a protocol of requests and replies that is not libcurl's own.
 ///
@@ -71,7 +72,7 @@ package final class TLSConnection: Sendable {
     ) async throws(TransferError) -> [UInt8] {
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let isStarted = DriverThread.start { continuation.resume(returning: work()) }
+                let isStarted = BackgroundThread.start(name: "curl.tls") { continuation.resume(returning: work()) }
                 if !isStarted {
                     continuation.resume(returning: .failure(.outOfMemory(self.transfer.target.origin)))
                 }

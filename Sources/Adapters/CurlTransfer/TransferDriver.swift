@@ -4,6 +4,7 @@
 internal import CLibcurl
 internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// One thread that drives a libcurl multi handle, and the door through which other threads reach it.
 ///
@@ -35,7 +36,7 @@ final class TransferDriver: Sendable {
         }
         self.limits = limits
         self.inbox = unsafe Mutex(Inbox(multi: multi))
-        let isStarted = DriverThread.start {
+        let isStarted = BackgroundThread.start(name: "curl.driver") {
             unsafe TransferLoop(driver: self, multi: self.inbox.withLock { unsafe $0.multi }).run()
             self.farewell()
         }

@@ -3,6 +3,7 @@
 
 internal import CLibssh
 internal import Synchronization
+import SystemIO
 
 /// Runs commands on other machines over SSH.
 ///
@@ -42,26 +43,19 @@ package final class SSHClient: Sendable {
 
     /// Starts the driver's thread.
     package init(_ configuration: Configuration = Configuration()) throws(SSHError) {
-        guard let mailbox = Mailbox(), let poller = Poller() else {
+        guard let mailbox = Mailbox(), let poller = Poller(), let timer = DeadlineTimer() else {
             throw SSHError(.overloaded, "Selfheal has no file descriptors left; raise its limit (ulimit -n)")
         }
         LibraryGate.prepare()
         self.configuration = configuration
         self.mailbox = mailbox
-        let start = Mutex<Poller?>(poller)
-        guard
-            BackgroundThread.start(
-                name: "ssh.driver",
-                {
-                    if let poller = start.withLock({ $0.take() }) {
-                        // The driver's beginning and end are inside, too; it leaves the gate itself while it waits.
-                        LibraryGate.enter()
-                        Driver(configuration, mailbox, poller).run()
-                        LibraryGate.leave()
-                    }
-                }
-            )
-        else {
+        let isStarted = BackgroundThread.start(name: "ssh.driver") {
+            // The driver is created and destroyed inside the gate. It leaves the gate while it waits.
+            LibraryGate.enter()
+            Driver(configuration, mailbox, poller, timer).run()
+            LibraryGate.leave()
+        }
+        guard isStarted else {
             throw SSHError(.overloaded, "Selfheal cannot start another thread; raise its limit (ulimit -u)")
         }
     }

@@ -60,6 +60,10 @@ static inline int clinux_connect(int fd, const struct sockaddr *address, socklen
     return connect(fd, address, length);
 }
 
+static inline int clinux_bind(int fd, const struct sockaddr *address, socklen_t length) {
+    return bind(fd, address, length);
+}
+
 static inline int clinux_getsockname(int fd, struct sockaddr *address, socklen_t *length) {
     return getsockname(fd, address, length);
 }

@@ -3,6 +3,7 @@
 
 import CLinux
 import Synchronization
+import SystemIO
 
 /// Says to the driver, before or after it has seen the job, that nobody waits any more.
 final class CancellationFlag: Sendable {

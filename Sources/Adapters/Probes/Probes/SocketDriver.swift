@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CLinux
+import SystemIO
 
 /// Drives every socket of a ``SocketProber`` on one thread.
 ///
@@ -15,6 +16,8 @@ final class SocketDriver {
     private let inbox: DriverInbox
     private let executor: DriverExecutor
     private let poller: Poller
+    /// The number of a name's addresses that are tried; each gets a share of the timeout, so more would prove nothing.
+    private static let addressLimit = 4
     private let limits: SocketProber.Limits
     private var jobs: [JobID: SocketJob] = [:]
     private var deadlines = DeadlineHeap<SocketJob>()
@@ -31,7 +34,12 @@ final class SocketDriver {
         self.poller = poller
         self.limits = limits
         self.readBuffer = [UInt8](repeating: 0, count: Self.readChunk)
-        poller.add(inbox.wakeDescriptor, events: EPOLLIN.rawValue, token: Self.wakeToken)
+        self.watch(inbox.wakeDescriptor, for: .read, tag: Self.wakeToken)
+    }
+
+    private func watch(_ descriptor: Int32, for interest: Poller.Interest, tag: UInt64) {
+        let isWatched = self.poller.add(descriptor, for: interest, tag: tag)
+        precondition(isWatched, "epoll refused a new descriptor: \(systemErrorText(clinux_errno()))")
     }
 
     func run() {
@@ -135,11 +143,13 @@ final class SocketDriver {
             guard job.stage == .lookingUp, case .name(let name, let port) = job.request.place else { continue }
             let id = job.request.id
             let inbox = self.inbox
-            do throws(ProbeError) {
-                try DriverThread.start { inbox.post(.lookedUp(id, NameLookup.resolve(name, port: port))) }
+            let isStarted = BackgroundThread.start(name: "probe.lookup") {
+                inbox.post(.lookedUp(id, NameLookup.resolve(name, port: port, limit: Self.addressLimit)))
+            }
+            if isStarted {
                 self.lookupsUnderWay += 1
-            } catch {
-                self.finish(job, .notTried(error.message))
+            } else {
+                self.finish(job, .notTried("cannot start a probe thread"))
             }
         }
     }
@@ -174,13 +184,12 @@ final class SocketDriver {
             let remaining = job.request.deadline.duration(since: now)
             self.setDeadline(of: job, to: now.advanced(by: remaining / job.addresses.count))
         }
-        let status = unsafe address.withAddress { unsafe clinux_connect(descriptor, $0, $1) }
+        let status = address.connect(descriptor)
         guard status == 0 || clinux_errno() == EINPROGRESS else {
             return self.failedToStart(job, clinux_errno())
         }
         // Registered after connect: a socket that was never connected reports a hang-up.
-        let events = EPOLLIN.rawValue | EPOLLOUT.rawValue | EPOLLRDHUP.rawValue | EPOLLET.rawValue
-        self.poller.add(descriptor, events: events, token: socket.token.packed)
+        self.watch(descriptor, for: [.read, .write, .edgeTriggered], tag: socket.token.packed)
     }
 
     private func connected(_ job: SocketJob, over socket: DriverSocket, _ event: Poller.Event) {
@@ -244,13 +253,13 @@ final class SocketDriver {
     // MARK: Sending and receiving
 
     private func handle(_ event: Poller.Event) {
-        guard event.token != Self.wakeToken else {
+        guard event.tag != Self.wakeToken else {
             var count: eventfd_t = 0
             _ = unsafe eventfd_read(self.inbox.wakeDescriptor, &count)
             return
         }
         // An event of a socket that an earlier event of the same batch closed finds nothing.
-        guard let socket = self.sockets[SocketToken(packed: event.token)], let job = socket.job else { return }
+        guard let socket = self.sockets[SocketToken(packed: event.tag)], let job = socket.job else { return }
         switch job.stage {
         case .connecting: self.connected(job, over: socket, event)
         case .transferring: self.transfer(job, over: socket, hasInput: event.hasInput, hasEnd: event.hasEnd)

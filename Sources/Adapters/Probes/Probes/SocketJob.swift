@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import SystemIO
+
 /// A job as the driver sees it; touched by the driver's thread alone.
 ///
 /// ```

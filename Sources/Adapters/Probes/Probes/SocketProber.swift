@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Synchronization
+import SystemIO
 
 /// Asks many TCP ports at once from one thread.
 ///
@@ -35,10 +36,15 @@ package final class SocketProber: Sendable {
     /// Starts the thread.
     package init(limits: Limits = Limits()) throws(ProbeError) {
         let inbox = try DriverInbox(outstandingLimit: limits.outstanding)
-        let poller = try Poller()
+        guard let poller = Poller() else {
+            throw ProbeError(.resourceExhausted, "cannot create an epoll descriptor: too many open files")
+        }
         let executor = DriverExecutor(inbox: inbox)
-        try DriverThread.start {
+        let isStarted = BackgroundThread.start(name: "probe.driver") {
             SocketDriver(inbox: inbox, executor: executor, poller: poller, limits: limits).run()
+        }
+        guard isStarted else {
+            throw ProbeError(.resourceExhausted, "cannot start a probe thread")
         }
         self.executor = executor
         self.inbox = inbox

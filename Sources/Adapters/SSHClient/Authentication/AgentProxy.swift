@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// Stands in for the agent towards libssh, which waits for an agent's answers on our one thread.
 ///

@@ -4,6 +4,7 @@
 internal import CLinux
 internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// Reads private keys, and keeps each until its file changes.
 ///

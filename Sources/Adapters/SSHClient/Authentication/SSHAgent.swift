@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// Speaks to an ssh-agent: asks which keys it has, and for signatures by the one key that was named.
 ///

@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// The certificate that lies beside a private key as `KEY-cert.pub`.
 ///

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import SystemIO
+
 /// The one thread that all connections live on.
 ///
 /// It sleeps until a socket is ready, a letter has come, or a time is up; then it does what can be done
@@ -11,7 +13,9 @@ final class Driver {
     let mailbox: Mailbox
     /// The certificates that hosts presented last.
     var hostCertificates: [SSHHost: SSHCertificate] = [:]
-    var poller: Poller
+    let poller: Poller
+    private let timer: DeadlineTimer
+    private static let timerTag = UInt64.max
     private let preparations: BlockingWorkPool
 
     private struct Registration {
@@ -35,24 +39,32 @@ final class Driver {
     private var sessionsToRevisit: [Session] = []
     private var isEnding = false
 
-    init(_ configuration: SSHClient.Configuration, _ mailbox: Mailbox, _ poller: consuming Poller) {
+    init(_ configuration: SSHClient.Configuration, _ mailbox: Mailbox, _ poller: Poller, _ timer: DeadlineTimer) {
         self.configuration = configuration
         self.mailbox = mailbox
         self.poller = poller
+        self.timer = timer
         self.preparations = BlockingWorkPool(mailbox: mailbox)
-        self.poller.watch(mailbox.descriptor, for: .read, tag: Self.mailboxTag)
+        self.poller.add(mailbox.descriptor, for: .read, tag: Self.mailboxTag)
+        self.poller.add(timer.descriptor, for: .read, tag: Self.timerTag)
     }
 
     /// To be called inside the ``LibraryGate``.
     func run() {
+        var ready: [Poller.Event] = []
+        var armed: BootTime?
         while !self.isEnding {
             let revisits = self.sessionsToRevisit
             self.sessionsToRevisit = []
             let deadline = revisits.isEmpty ? self.deadlines.earliest : BootTime(nanoseconds: 0)
+            if deadline != armed || ready.contains(where: { $0.tag == Self.timerTag }) {
+                self.timer.set(deadline)
+                armed = deadline
+            }
             LibraryGate.leave()
-            let ready = self.poller.wait(until: deadline)
+            self.poller.wait(into: &ready, milliseconds: -1)
             LibraryGate.enter()
-            for tag in ready {
+            for tag in ready.lazy.map(\.tag) where tag != Self.timerTag {
                 if tag == Self.mailboxTag {
                     self.readMail()
                 } else {

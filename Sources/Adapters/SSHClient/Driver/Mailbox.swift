@@ -4,6 +4,7 @@
 internal import CLinux
 internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// What other threads tell the driver.
 enum DriverMessage: Sendable {

@@ -1,9 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CLinux
-internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// What we prove ourselves with, ready for use.
 enum Credential: Sendable {
@@ -120,7 +119,7 @@ final class BlockingWorkPool: Sendable {
     private func answer(for host: SSHHost) -> Result<PreparedHost, SSHError> {
         Result { () throws(SSHError) in
             // The name first: it is the first thing that one wants to know of a host that cannot be reached.
-            let addresses = host.jumps.isEmpty ? try SocketAddress.resolve(host) : []
+            let addresses = host.jumps.isEmpty ? try host.resolve() : []
             let pins = try self.knownHosts.pins(for: host)
             let (proof, advice) = try self.proof(for: host)
             return PreparedHost(addresses: addresses, pins: pins, proof: proof, certificateAdvice: advice)
@@ -128,62 +127,21 @@ final class BlockingWorkPool: Sendable {
     }
 }
 
-/// An address that `connect` takes, and how to write it.
-struct SocketAddress: Sendable {
-    let family: CInt
-    let bytes: [UInt8]
-    /// Numeric, without the port.
-    let text: String
-
-    /// How many of a name's addresses are tried.
+extension SSHHost {
+    /// The number of a name's addresses that are tried.
     private static let addressLimit = 8
 
-    /// Blocks for as long as the resolver likes.
-    static func resolve(_ host: SSHHost) throws(SSHError) -> [SocketAddress] {
-        var hints = unsafe addrinfo()
-        unsafe hints.ai_family = AF_UNSPEC
-        unsafe hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
-        unsafe hints.ai_flags = AI_NUMERICSERV
-        var list: UnsafeMutablePointer<addrinfo>?
-        let status = unsafe getaddrinfo(host.address, String(host.port), &hints, &list)
-        defer {
-            if let list = unsafe list {
-                unsafe freeaddrinfo(list)
-            }
+    /// Resolves the host's name, and blocks until the resolver answers.
+    fileprivate func resolve() throws(SSHError) -> [SocketAddress] {
+        let reason: String
+        switch NameLookup.resolve(self.address, port: self.port, limit: Self.addressLimit) {
+        case .found(let addresses): return addresses
+        case .notFound: reason = "it has no address"
+        case .failed(let failure): reason = failure
         }
-        var addresses: [SocketAddress] = []
-        var next = unsafe list
-        while let entry = unsafe next, addresses.count < Self.addressLimit {
-            if let address = unsafe SocketAddress(entry.pointee) {
-                addresses.append(address)
-            }
-            unsafe next = entry.pointee.ai_next
-        }
-        guard status == 0, !addresses.isEmpty else {
-            let reason = unsafe status == 0 ? "it has no address" : String(cString: gai_strerror(status))
-            throw SSHError(
-                .nameNotFound,
-                "the name of \(host.label) does not resolve (\(reason)); check the address in the inventory, or DNS"
-            )
-        }
-        return addresses
-    }
-
-    @unsafe private init?(_ entry: addrinfo) {
-        guard let address = unsafe entry.ai_addr else { return nil }
-        var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-        let status = unsafe getnameinfo(
-            address,
-            entry.ai_addrlen,
-            &text,
-            socklen_t(text.count),
-            nil,
-            0,
-            NI_NUMERICHOST
+        throw SSHError(
+            .nameNotFound,
+            "the name of \(self.label) does not resolve (\(reason)); check the address in the inventory, or DNS"
         )
-        guard status == 0 else { return nil }
-        unsafe self.family = entry.ai_family
-        unsafe self.bytes = Array(UnsafeRawBufferPointer(start: address, count: Int(entry.ai_addrlen)))
-        self.text = String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 }

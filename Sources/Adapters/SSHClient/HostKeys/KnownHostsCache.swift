@@ -4,6 +4,7 @@
 internal import CLinux
 internal import Glibc
 internal import Synchronization
+import SystemIO
 
 /// Reads known-hosts files, and keeps each until it changes.
 final class KnownHostsCache: Sendable {

@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// A TCP connection that we make and close; libssh only talks through it.
 ///
@@ -49,14 +50,7 @@ final class ClientSocket {
     }
 
     func connect(to address: SocketAddress) -> Start {
-        let status = unsafe address.bytes.withUnsafeBytes { bytes in
-            guard let start = bytes.baseAddress else { return CInt(-1) }
-            return unsafe Glibc.connect(
-                self.descriptor,
-                start.assumingMemoryBound(to: sockaddr.self),
-                socklen_t(bytes.count)
-            )
-        }
+        let status = address.connect(self.descriptor)
         if status == 0 {
             return .connected
         }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import SystemIO
+
 /// One connection to a host, from the first packet to the last.
 ///
 /// ```
@@ -257,14 +259,14 @@ final class Session: Sleeper {
             guard watched.interest != interest else { return }
             self.driver.poller.change(descriptor, to: interest, tag: self.id)
         } else {
-            self.driver.poller.watch(descriptor, for: interest, tag: self.id)
+            self.driver.poller.add(descriptor, for: interest, tag: self.id)
         }
         self.watched = (descriptor, interest)
     }
 
     func unwatch() {
         if let watched = self.watched {
-            self.driver.poller.forget(watched.descriptor)
+            self.driver.poller.remove(watched.descriptor)
             self.watched = nil
         }
     }

@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// The way to a host through a channel of its jump host's connection.
 ///
@@ -130,7 +131,7 @@ internal import Glibc
     private func hangUp() {
         guard let descriptor = self.descriptor?.number else { return }
         if self.interest != nil {
-            self.driver.poller.forget(descriptor)
+            self.driver.poller.remove(descriptor)
             self.interest = nil
         }
         self.driver.forget(self)
@@ -154,7 +155,7 @@ internal import Glibc
         }
         guard wanted != self.interest else { return }
         if self.interest == nil {
-            self.driver.poller.watch(descriptor, for: wanted, tag: self.id)
+            self.driver.poller.add(descriptor, for: wanted, tag: self.id)
         } else {
             self.driver.poller.change(descriptor, to: wanted, tag: self.id)
         }

@@ -3,6 +3,7 @@
 
 internal import Glibc
 internal import LabBrokers
+import SystemIO
 
 /// Asks one Kafka server for its view of the cluster.
 ///
@@ -70,7 +71,7 @@ struct KafkaClient: Sendable {
             var bytes = [UInt8](repeating: 0, count: count)
             return recv(descriptor, &bytes, count, Int32(MSG_WAITALL)) == count ? bytes : nil
         }
-        guard SocketAddress(address: self.address, port: self.port).withPointer({ connect(descriptor, $0, $1) }) == 0,
+        guard SocketAddress(numeric: self.address, port: self.port)?.connect(descriptor) == 0,
             send(descriptor, frame, frame.count, Int32(MSG_NOSIGNAL)) == frame.count,
             let length = receive(4)?.reduce(0, { $0 << 8 | Int($1) }), (4...Self.responseLimit).contains(length)
         else {

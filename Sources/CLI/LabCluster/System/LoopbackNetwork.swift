@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Glibc
+import SystemIO
 
 /// The choice of 127.0.A.x, so that several labs can stand beside each other.
 ///
@@ -68,25 +69,6 @@ enum LoopbackNetwork {
         // Connections of an earlier lab that linger in TIME_WAIT do not hinder the servers either.
         var on: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
-        return SocketAddress(address: address, port: port).withPointer { bind(descriptor, $0, $1) } == 0
-    }
-}
-
-/// An IPv4 address and port as the kernel wants them.
-struct SocketAddress {
-    private var storage = sockaddr_in()
-
-    init(address: String, port: UInt16) {
-        self.storage.sin_family = sa_family_t(AF_INET)
-        self.storage.sin_port = port.bigEndian
-        inet_pton(AF_INET, address, &self.storage.sin_addr)
-    }
-
-    func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
-        withUnsafePointer(to: self.storage) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                body($0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
-        }
+        return SocketAddress(numeric: address, port: port)?.bind(descriptor) == 0
     }
 }

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Glibc
+import SystemIO
 
 /// Makes a host unreachable as a cut cable would, without the rights to touch the machine's network.
 ///
@@ -63,8 +64,10 @@ struct NetworkCut: Sendable {
     ///
     /// The connections are closed again, and stay in the queue all the same until the frozen process takes them out.
     private func fillQueue(_ port: UInt16) throws(LabError) {
+        guard let address = SocketAddress(numeric: self.host.address, port: port) else {
+            preconditionFailure("the hosts of a lab have numeric addresses")
+        }
         for _ in 0..<Self.queueLimit {
-            let address = SocketAddress(address: self.host.address, port: port)
             switch Self.knock(address, milliseconds: Self.knockMilliseconds) {
             case .accepted: continue
             case .refused: return
@@ -96,7 +99,7 @@ struct NetworkCut: Sendable {
         defer { close(descriptor) }
         var patience = timeval(tv_sec: milliseconds / 1_000, tv_usec: milliseconds % 1_000 * 1_000)
         setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
-        if address.withPointer({ connect(descriptor, $0, $1) }) == 0 {
+        if address.connect(descriptor) == 0 {
             return .accepted
         }
         return errno == ECONNREFUSED ? .refused : .dropped

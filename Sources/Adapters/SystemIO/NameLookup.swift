@@ -4,16 +4,13 @@
 import CLinux
 
 /// What the name service said.
-enum NameLookup: Sendable {
+package enum NameLookup: Sendable {
     case found([SocketAddress])
     case notFound
     case failed(String)
 
-    /// More addresses than this are not tried: each gets a share of the time-out, and a thin share proves nothing.
-    static let addressLimit = 4
-
     /// Asks the system's resolver, which may block for as long as its own configuration says.
-    static func resolve(_ name: String, port: UInt16) -> Self {
+    package static func resolve(_ name: String, port: UInt16, limit: Int) -> Self {
         var hints = unsafe addrinfo()
         unsafe hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         unsafe hints.ai_flags = AI_NUMERICSERV
@@ -28,7 +25,7 @@ enum NameLookup: Sendable {
         }
         var addresses: [SocketAddress] = []
         var next = unsafe list
-        while let entry = unsafe next, addresses.count < Self.addressLimit {
+        while let entry = unsafe next, addresses.count < limit {
             if let address = unsafe entry.pointee.ai_addr,
                 let copy = unsafe SocketAddress(copying: address, length: entry.pointee.ai_addrlen)
             {

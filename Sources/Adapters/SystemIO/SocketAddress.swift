@@ -4,12 +4,12 @@
 import CLinux
 
 /// A numeric IPv4 or IPv6 endpoint, ready for `connect`.
-struct SocketAddress: Sendable {
+package struct SocketAddress: Sendable {
     private var storage = sockaddr_storage()
     private let length: socklen_t
 
     /// Reads a numeric address; `nil` means that the text is a name and must be looked up.
-    init?(numeric text: String, port: UInt16) {
+    package init?(numeric text: String, port: UInt16) {
         var four = sockaddr_in()
         var six = sockaddr_in6()
         if unsafe inet_pton(AF_INET, text, &four.sin_addr) == 1 {
@@ -43,10 +43,19 @@ struct SocketAddress: Sendable {
         }
     }
 
-    var family: Int32 { Int32(self.storage.ss_family) }
+    package var family: Int32 { Int32(self.storage.ss_family) }
 
-    /// Lends the C structure to one call.
-    func withAddress<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
+    /// Connects a socket to this address, and returns the result of `connect`.
+    package func connect(_ descriptor: Int32) -> Int32 {
+        unsafe self.withAddress { unsafe clinux_connect(descriptor, $0, $1) }
+    }
+
+    /// Binds a socket to this address, and returns the result of `bind`.
+    package func bind(_ descriptor: Int32) -> Int32 {
+        unsafe self.withAddress { unsafe clinux_bind(descriptor, $0, $1) }
+    }
+
+    private func withAddress<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
         unsafe withUnsafePointer(to: self.storage) { storage in
             unsafe storage.withMemoryRebound(to: sockaddr.self, capacity: 1) { unsafe body($0, self.length) }
         }
@@ -56,7 +65,7 @@ struct SocketAddress: Sendable {
     ///
     /// A connect to a free port of the same host can be given that port as its source and so meet itself, which TCP
     /// allows. Without this question a dead server in the ephemeral range would sometimes look alive.
-    func isLocalEnd(of descriptor: Int32) -> Bool {
+    package func isLocalEnd(of descriptor: Int32) -> Bool {
         var own = sockaddr_storage()
         var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
         let result = unsafe withUnsafeMutablePointer(to: &own) { own in

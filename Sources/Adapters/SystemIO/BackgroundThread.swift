@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-internal import CLinux
-internal import Glibc
+import CLinux
+import Glibc
 
 /// Starts plain threads for what must not run on Swift's cooperative pool.
-enum BackgroundThread {
+package enum BackgroundThread {
     private final class Body: Sendable {
         let name: String
         let run: @Sendable () -> Void
@@ -16,8 +16,10 @@ enum BackgroundThread {
         }
     }
 
-    /// Returns `false` if the system has no thread to give.
-    static func start(name: String, _ run: @escaping @Sendable () -> Void) -> Bool {
+    /// Runs the body on a detached thread that receives no signals.
+    ///
+    /// - Returns: `false` if the system cannot start another thread.
+    package static func start(name: String, _ run: @escaping @Sendable () -> Void) -> Bool {
         var attributes = pthread_attr_t()
         guard unsafe pthread_attr_init(&attributes) == 0 else { return false }
         defer { unsafe pthread_attr_destroy(&attributes) }
