@@ -173,13 +173,16 @@ let package = Package(
         // Adapters: everything that touches hosts and outside services.
         wrapper("Adapters/SystemIO", ["CLinux", "RunVocabulary"]),
         module("Adapters/SecretSources", ["RunPlan", "RunVocabulary"]),
-        wrapper("Adapters/SSHClient", ["CLibcrypto", "CLibssh", "CLinux", "RunVocabulary", "SystemIO"]),
+        wrapper("Adapters/SSHClient", ["CLibssh", "CLinux", "Crypto", "CryptoExtras", "RunVocabulary", "SystemIO"]),
         wrapper("Adapters/CurlTransfer", ["CLibcurl", "RunVocabulary", "SystemIO"]),
         module(
             "Adapters/HTTPRequests",
             ["CurlTransfer", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary", "SecretSources"]
         ),
-        module("Adapters/Notifications", ["CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
+        module(
+            "Adapters/Notifications",
+            ["Crypto", "CurlTransfer", "RunCore", "RunPlan", "RunPorts", "RunVocabulary"]
+        ),
         module("Adapters/Commands/CommandReceipts"),
         module(
             "Adapters/Commands/HostCommands",
@@ -190,7 +193,7 @@ let package = Package(
         ),
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
         module("Adapters/Probes/ProbeZooKeeper", ["Probes", "RunVocabulary"]),
-        module("Adapters/Probes/ProbeKafka", ["Probes", "RunVocabulary"]),
+        module("Adapters/Probes/ProbeKafka", ["Crypto", "CryptoExtras", "Probes", "RunVocabulary"]),
         module(
             "Adapters/Probes/LiveProbes",
             [
@@ -237,7 +240,6 @@ let package = Package(
         systemLibrary("CLibYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
         systemLibrary("CLibcurl", pkgConfig: "libcurl", apt: "libcurl4-openssl-dev"),
         systemLibrary("CLibssh", pkgConfig: "libssh", apt: "libssh-dev"),
-        systemLibrary("CLibcrypto", pkgConfig: "libcrypto", apt: "libssl-dev"),
         .systemLibrary(name: "CLinux", path: "Sources/System/CLinux"),
         cTarget("System/CSupervisor"),
         cTarget("System/CPages"),

@@ -101,19 +101,9 @@ import Testing
 }
 
 @Suite struct MessageSignatureTests {
-    @Test func `the code is as RFC 4231 has it`() {
-        let first = MessageSignature.code(key: [UInt8](repeating: 0x0b, count: 20), message: Array("Hi There".utf8))
-        #expect(first.hexadecimal == "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7")
-        let second = MessageSignature.code(
-            key: Array("Jefe".utf8),
-            message: Array("what do ya want for nothing?".utf8)
-        )
-        #expect(second.hexadecimal == "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843")
-        let longKey = MessageSignature.code(
-            key: [UInt8](repeating: 0xaa, count: 131),
-            message: Array("Test Using Larger Than Block-Size Key - Hash Key First".utf8)
-        )
-        #expect(longKey.hexadecimal == "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54")
+    @Test func `the signature is the HMAC-SHA256 of the timestamp and the body`() {
+        let header = MessageSignature.header(key: Secret("Jefe"), unixSeconds: 1_795_230_900, body: Array("{}".utf8))
+        #expect(header == "v1=922b542915483a2fd4614be4b4ea0d636c8fd6ef969868e6362c31df98ef6b3b")
     }
 }
 

@@ -38,31 +38,19 @@ import Testing
         #expect(throws: ScramExchange.ParseError.self) { try dialogue.check([]) }
     }
 
-    @Test func `the digest of 512 bits is the published one, at every length of its last block`() {
+    @Test func `SCRAM-SHA-512 uses SHA-512 for its digest, HMAC and key derivation`() {
         func text(_ bytes: [UInt8]) -> String { Base64.text(bytes) }
         #expect(
             text(DigestKind.sha512.digest(Array("abc".utf8)))
                 == "3a81oZNherrMQXNJriBBMRLm+k6JqX6iCp7u5ktV05ohkpkqJ0/BqDa6PCOj/uu9RU1EI2Q86A4qmslPpUyknw=="
         )
         #expect(
-            text(DigestKind.sha512.digest(Array(repeating: 97, count: 111)))
-                == "+pEhx7MrngFzPQNM/HjL9n+SbH7YPoIgDvhoGBlpIXYLS+/0hATfgRuVOCgnRGFnPGjQTil7DreytNYPxrVmog=="
-        )
-        #expect(
-            text(DigestKind.sha512.digest(Array(repeating: 97, count: 112)))
-                == "wB0IDv1JJ3ahxDvSPdmdCi5ibUgeFnguddVMJQO13DK9BfDxujPlaLiP0tlwkptxnsuxUvWPEwpAfIgwYEtwyg=="
-        )
-        #expect(
-            text(DigestKind.sha512.digest(Array(repeating: 97, count: 1_000)))
-                == "Z7pVNaRuP4bb++2Mu68BJcdu1Un/iwueA+DIjPkPpjT6exK0fXe2lN5Iis6NmmWWfclt9ZlyfTKSqNnUR3Cclw=="
-        )
-        #expect(
-            text(KeyedDigester(.sha512, key: Array(repeating: 98, count: 200)).code([1]))
+            text(DigestKind.sha512.hmac([1], key: Array(repeating: 98, count: 200)))
                 == "jm5w4NpmkLxKfhNl7YeZADiDTnxz0IxZFt+ePcY95WWT40G0bj320B2fNzCS27Eto7xZRQnwRA35PkM45pkj3A=="
         )
-        let stretched = KeyedDigester(.sha512, key: Array("pencil".utf8)).stretched(salt: [1, 2, 3], iterations: 20)
+        let stretched = DigestKind.sha512.saltedPassword(Array("pencil".utf8), salt: [1, 2, 3], iterations: 20)
         #expect(
-            text(stretched)
+            stretched.map(text)
                 == "q/jFYDJkdRxTiuHoz9x0YOn73jp2rHZe2fuacAy9a3Lyo9cm6nd54EvoHMhDwHnPowxeDLogrZoQO/yeaERz1w=="
         )
     }

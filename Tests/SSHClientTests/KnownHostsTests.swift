@@ -15,14 +15,6 @@ import Testing
         try KnownHosts(Array(text.utf8)).pins(for: host, port: port).accepted.map(\.description)
     }
 
-    @Test func `SHA-1 and its HMAC agree with the published examples`() {
-        let hex = { (bytes: [UInt8]) in bytes.map { String(Int($0) + 256, radix: 16).dropFirst() }.joined() }
-        #expect(hex(SHA1.digest(Array("abc".utf8))) == "a9993e364706816aba3e25717850c26c9cd0d89d")
-        #expect(hex(SHA1.digest([UInt8](repeating: 97, count: 119))) == "ee971065aaa017e0632a8ca6c77bb3bf8b1dfc56")
-        let hmac = SHA1.authenticate(Array("Hi There".utf8), key: [UInt8](repeating: 0x0B, count: 20))
-        #expect(hex(hmac) == "b617318655057264e28bc0b6fb378c8ef146be00")
-    }
-
     @Test(arguments: [
         ("zk1", "zk1", 22, true), ("zk1,10.0.0.1", "10.0.0.1", 22, true), ("ZK1", "zk1", 22, true),
         ("zk1", "ZK1", 22, true), ("zk1", "zk10", 22, false), ("zk?", "zk1", 22, true), ("zk?", "zk10", 22, false),

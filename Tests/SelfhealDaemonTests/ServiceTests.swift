@@ -269,9 +269,9 @@ import Testing
     }
 
     @Test func `texts are compared as a whole`() {
-        #expect(HTTPRoutes.areSame("abc", "abc"))
+        #expect(MessageSignature.areEqual("abc", "abc"))
         for other in ["", "ab", "abd", "abcd", "ABC"] {
-            #expect(!HTTPRoutes.areSame("abc", other))
+            #expect(!MessageSignature.areEqual("abc", other))
         }
     }
 

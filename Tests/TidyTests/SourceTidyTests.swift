@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("CLibssh", "SSHClient"), ("CLibcrypto", "SSHClient"), ("CLibcurl", "CurlTransfer"),
+        ("CLibssh", "SSHClient"), ("CLibcurl", "CurlTransfer"),
         ("CLibYAML", "RunbookYAML"),
     ])
     func `a C library is imported by its wrapper alone`(library: String, wrapper: String) throws {

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Crypto
+import FoundationEssentials
 package import RunVocabulary
 
 /// HMAC-SHA256 over a message and the moment of sending, by which a receiver knows who sent it and when.
@@ -10,16 +12,17 @@ package import RunVocabulary
 package enum MessageSignature {
     /// The value of `X-Selfheal-Signature`: `v1=` and the hexadecimal HMAC of `timestamp "." body`.
     package static func header(key: Secret<String>, unixSeconds: Int64, body: [UInt8]) -> String {
-        let code = Self.code(key: Array(key.reveal().utf8), message: Array("\(unixSeconds).".utf8) + body)
-        return "v1=\(code.hexadecimal)"
+        let code = self.code(of: Array("\(unixSeconds).".utf8) + body, key: key)
+        return "v1=" + code.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 
-    /// RFC 2104.
-    static func code(key: [UInt8], message: [UInt8]) -> ContentDigest {
-        let blockSize = 64
-        var block = key.count > blockSize ? ContentDigest(of: key).bytes : key
-        block += [UInt8](repeating: 0, count: blockSize - block.count)
-        let inner = ContentDigest(of: block.map { $0 ^ 0x36 } + message)
-        return ContentDigest(of: block.map { $0 ^ 0x5c } + inner.bytes)
+    /// Compares a token or signature with the expected one, in a time that does not reveal where they differ.
+    package static func areEqual(_ expected: String, _ given: String) -> Bool {
+        // swift-crypto compares digests in constant time, and their length is fixed.
+        SHA256.hash(data: Array(expected.utf8)) == SHA256.hash(data: Array(given.utf8))
+    }
+
+    private static func code(of message: [UInt8], key: Secret<String>) -> HMAC<SHA256>.MAC {
+        HMAC<SHA256>.authenticationCode(for: message, using: SymmetricKey(data: Array(key.reveal().utf8)))
     }
 }

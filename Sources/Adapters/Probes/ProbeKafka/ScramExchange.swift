@@ -51,11 +51,13 @@ struct ScramExchange: Sendable {
         else {
             throw ParseError(message: "the broker wants the password in a way that would not keep it")
         }
-        let pair = self.keys.pair(self.kind, self.password, salt: salt, iterations: count)
+        guard let pair = self.keys.pair(self.kind, self.password, salt: salt, iterations: count) else {
+            throw ParseError(message: "cannot derive a SCRAM key from the password")
+        }
         let end = "c=biws,r=\(nonce)"
         let all = Array("\(self.bareBeginning),\(text),\(end)".utf8)
-        let signature = KeyedDigester(self.kind, key: self.kind.digest(pair.client)).code(all)
-        self.expected = KeyedDigester(self.kind, key: pair.server).code(all)
+        let signature = self.kind.hmac(all, key: self.kind.digest(pair.client))
+        self.expected = self.kind.hmac(all, key: pair.server)
         let proof = zip(pair.client, signature).map { $0 ^ $1 }
         return Array("\(end),p=\(Base64.text(proof))".utf8)
     }
@@ -100,17 +102,15 @@ package final class KafkaKeys: Sendable {
 
     package init() {}
 
-    func pair(_ kind: DigestKind, _ password: Secret<String>, salt: [UInt8], iterations: Int) -> Pair {
+    func pair(_ kind: DigestKind, _ password: Secret<String>, salt: [UInt8], iterations: Int) -> Pair? {
         let origin = Origin(kind: kind, password: password, salt: salt, iterations: iterations)
         if let known = self.pairs.withLock({ $0[origin] }) { return known }
-        let salted = KeyedDigester(kind, key: Array(password.reveal().utf8)).stretched(
-            salt: salt,
-            iterations: iterations
-        )
-        let digester = KeyedDigester(kind, key: salted)
+        guard let salted = kind.saltedPassword(Array(password.reveal().utf8), salt: salt, iterations: iterations) else {
+            return nil
+        }
         let pair = Pair(
-            client: digester.code(Array("Client Key".utf8)),
-            server: digester.code(Array("Server Key".utf8))
+            client: kind.hmac(Array("Client Key".utf8), key: salted),
+            server: kind.hmac(Array("Server Key".utf8), key: salted)
         )
         self.pairs.withLock { pairs in
             if pairs.count >= Self.limit { pairs = [:] }

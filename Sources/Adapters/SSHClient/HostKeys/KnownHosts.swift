@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Crypto
+import FoundationEssentials
 internal import Glibc
 import RunVocabulary
 
@@ -154,7 +156,10 @@ struct KnownHosts: Sendable {
     private static func matches(_ names: Names, anyOf spellings: [[UInt8]]) -> Bool {
         switch names {
         case .hashed(let salt, let hash):
-            return spellings.contains { SHA1.authenticate($0, key: salt) == hash }
+            let key = SymmetricKey(data: salt)
+            return spellings.contains {
+                HMAC<Insecure.SHA1>.isValidAuthenticationCode(hash, authenticating: $0, using: key)
+            }
         case .patterns(let patterns):
             var isFound = false
             for pattern in patterns {

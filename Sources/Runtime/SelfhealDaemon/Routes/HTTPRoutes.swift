@@ -176,7 +176,7 @@ struct HTTPRoutes: Sendable {
         case .open: return nil
         case .token(let secret):
             let given = request.header("authorization") ?? ""
-            let isRight = Self.areSame("Bearer \(secret.reveal())", given)
+            let isRight = MessageSignature.areEqual("Bearer \(secret.reveal())", given)
             return isRight
                 ? nil
                 : HTTPAnswer(
@@ -191,7 +191,7 @@ struct HTTPRoutes: Sendable {
                 return HTTPAnswer(401, "sign the message: X-Selfheal-Timestamp and X-Selfheal-Signature\n")
             }
             let expected = MessageSignature.header(key: secret, unixSeconds: seconds, body: request.body)
-            guard Self.areSame(expected, given) else {
+            guard MessageSignature.areEqual(expected, given) else {
                 return HTTPAnswer(401, "the signature is not that of this message\n")
             }
             let now = (self.engine.clock.now + self.engine.clock.offset).milliseconds / 1_000
@@ -203,11 +203,5 @@ struct HTTPRoutes: Sendable {
             }
             return nil
         }
-    }
-
-    /// Takes as long for a wrong text as for the right one, so that nobody can find it letter by letter.
-    static func areSame(_ expected: String, _ given: String) -> Bool {
-        let (left, right) = (ContentDigest(of: expected.utf8).bytes, ContentDigest(of: given.utf8).bytes)
-        return zip(left, right).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
     }
 }
