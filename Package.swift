@@ -206,8 +206,8 @@ let package = Package(
         module(
             "Adapters/Doctor/DoctorChecks",
             [
-                "Doctor", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources", "Subprocess",
-                "SystemPackage",
+                "Doctor", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources",
+                "Subprocess", "SystemPackage",
             ]
         ),
 

@@ -22,7 +22,7 @@ import Testing
         #expect(await cluster.send(.topicSettings, to: 1) != nil)
         cluster.loseQuorum()
         // The old probe: metadata, then the settings, and it closes the connection at its timeout.
-        for count in 1...PracticeBroker.handlerCount {
+        for count in 1...LabBroker.handlerCount {
             #expect(await cluster.send(.metadata, to: 1) != nil)
             #expect(await cluster.send(.topicSettings, to: 1, timeout: Self.brief) == nil)
             try await cluster.wait { broker.busyHandlers == count }

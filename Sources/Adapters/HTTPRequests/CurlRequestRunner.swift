@@ -7,6 +7,7 @@ import RunExecutor
 package import RunPlan
 import RunPorts
 package import RunVocabulary
+import SecretSources
 import Synchronization
 
 /// Sends the requests of runs by libcurl.

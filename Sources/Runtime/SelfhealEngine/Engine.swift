@@ -3,11 +3,11 @@
 
 import ControlSocket
 import CurlTransfer
-package import HTTPRequests
-package import HostCommands
-package import LiveProbes
+import HTTPRequests
+import HostCommands
+import LiveProbes
 import Monitoring
-package import Notifications
+import Notifications
 import Probes
 import RunCore
 import RunExecutor
@@ -18,7 +18,7 @@ package import RunVocabulary
 import SSHClient
 package import SelfhealConfiguration
 import Synchronization
-import SystemIO
+package import SystemIO
 
 /// The engine of one store: it alone writes there, drives the runs, and answers operators on a unix socket.
 package final class Engine: Sendable {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Doctor
+import LiveProbes
 import ProbeZooKeeper
 package import Probes
 package import RunPlan

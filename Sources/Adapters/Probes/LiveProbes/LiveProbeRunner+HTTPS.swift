@@ -5,6 +5,7 @@ import CurlTransfer
 import HTTPRequests
 import RunPlan
 import RunVocabulary
+import SecretSources
 
 /// HTTP probes through libcurl, for TLS, credentials and proxies.
 extension LiveProbeRunner {

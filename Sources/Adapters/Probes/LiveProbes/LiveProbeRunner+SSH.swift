@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CommandReceipts
+import HostCommands
 import ProbeZooKeeper
 import RunCore
 import RunPlan

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ProbeZooKeeper
-import RunPlan
-import RunVocabulary
+package import ProbeZooKeeper
+package import RunPlan
+package import RunVocabulary
 
 extension ZooKeeperProbe {
     /// Makes the probe for a node; `nil` if the node has no client port.
-    init?(of node: Node, in inventory: Inventory, timeout: Milliseconds) {
+    package init?(of node: Node, in inventory: Inventory, timeout: Milliseconds) {
         guard let port = node.port(named: "client").flatMap({ UInt16(exactly: $0) }) else {
             return nil
         }

@@ -3,6 +3,7 @@
 
 internal import CLinux
 internal import Glibc
+import SystemIO
 
 /// Trusting a host by its certificate.
 ///

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import SystemIO
+
 /// From an address to an open connection.
 extension Session {
     func begin() {

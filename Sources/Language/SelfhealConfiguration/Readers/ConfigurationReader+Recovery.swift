@@ -19,7 +19,7 @@ extension ConfigurationReader {
     func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadWords) {
         root.section("recovery") { recovery, _ in
             // These make our own limits no wider than they are.
-            if let attempts = recovery.int("max_attempts", in: 1...WatchSettings.limitCeiling) {
+            if let attempts = recovery.int("max_attempts", in: 1...MonitorSettings.limitCeiling) {
                 site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
             }
             if let delay = recovery.int("initial_delay_seconds", in: 0...86_400) {

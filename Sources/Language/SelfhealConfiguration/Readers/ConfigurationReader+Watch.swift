@@ -112,7 +112,7 @@ extension ConfigurationReader {
             return
         }
         defer { reader.finish() }
-        settings.limit = reader.int("runs", in: 1...WatchSettings.limitCeiling)?.value ?? settings.limit
+        settings.limit = reader.int("runs", in: 1...MonitorSettings.limitCeiling)?.value ?? settings.limit
         settings.limitWindow = self.span("within", least: .seconds(1), &reader)?.value ?? settings.limitWindow
     }
 
@@ -122,7 +122,7 @@ extension ConfigurationReader {
             return
         }
         defer { reader.finish() }
-        let range = 1...WatchSettings.limitCeiling
+        let range = 1...MonitorSettings.limitCeiling
         settings.startsBeforeAsking = reader.int("ask_after", in: range)?.value ?? settings.startsBeforeAsking
         settings.startsBeforeRefusing = reader.int("refuse_after", in: range)?.value ?? settings.startsBeforeRefusing
         settings.failuresBeforeHolding = reader.int("failures", in: range)?.value ?? settings.failuresBeforeHolding
@@ -153,7 +153,7 @@ extension ConfigurationReader {
             return
         }
         defer { reader.finish() }
-        let range = 1...WatchSettings.limitCeiling
+        let range = 1...MonitorSettings.limitCeiling
         settings.touch.perRun = reader.int("per_run", in: range)?.value
         settings.touch.perDomain = reader.int("per_failure_domain", in: range)?.value
         if let together = reader.take("together") {
@@ -166,7 +166,7 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let range = 1...WatchSettings.limitCeiling
+        let range = 1...MonitorSettings.limitCeiling
         var limits = SharedBlastRadiusLimits()
         limits.targets = reader.int("targets", in: range)?.value
         limits.perDomain = reader.int("per_failure_domain", in: range)?.value
@@ -180,7 +180,7 @@ extension ConfigurationReader {
             return
         }
         defer { reader.finish() }
-        settings.flapChanges = reader.int("changes", in: 1...WatchSettings.limitCeiling)?.value ?? settings.flapChanges
+        settings.flapChanges = reader.int("changes", in: 1...MonitorSettings.limitCeiling)?.value ?? settings.flapChanges
         settings.flapWindow = self.span("within", least: .seconds(1), &reader)?.value ?? settings.flapWindow
     }
 

@@ -7,6 +7,7 @@ package import RunJournal
 package import RunPlan
 package import RunVocabulary
 import SelfhealConfiguration
+import SystemIO
 
 /// What was sent to us, on disk.
 extension Engine {

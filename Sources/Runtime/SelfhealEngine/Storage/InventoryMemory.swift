@@ -6,6 +6,7 @@ import RunJournal
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
+import SystemIO
 
 /// Remembers which nodes the configuration had, because one that has lost many of them is more often a mistake than a decision.
 ///
