@@ -166,7 +166,7 @@ let package = Package(
             "Runtime/SelfhealDaemon",
             [
                 "HTTPService", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
-                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine",
+                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
 

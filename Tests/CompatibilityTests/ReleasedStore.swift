@@ -6,6 +6,7 @@ import RunCore
 import RunJournal
 import RunPlan
 import RunVocabulary
+import SelfhealEngine
 import Testing
 
 /// A temporary copy of a store that the released commit wrote.

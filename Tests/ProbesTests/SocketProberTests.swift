@@ -348,10 +348,8 @@ import Testing
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(descriptor) }
         #expect(!address.isLocalEnd(of: descriptor))
-        address.withAddress { pointer, length in
-            #expect(bind(descriptor, pointer, length) == 0)
-            #expect(connect(descriptor, pointer, length) == 0)
-        }
+        #expect(address.bind(descriptor) == 0)
+        #expect(address.connect(descriptor) == 0)
         #expect(address.isLocalEnd(of: descriptor))
     }
 }

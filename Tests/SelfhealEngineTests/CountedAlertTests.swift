@@ -7,6 +7,7 @@ import RunPlan
 import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration
+import SystemIO
 import Testing
 
 @testable import SelfhealEngine

@@ -5,6 +5,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import SelfhealEngine
+import SystemIO
 
 /// What the engine asks and tells the watch on behalf of people.
 extension Daemon {

@@ -10,6 +10,7 @@ package import RunPorts
 package import RunVocabulary
 package import SelfhealConfiguration
 package import SelfhealEngine
+import SystemIO
 
 /// Carries out what the watch decides: looks at nodes, starts and drives runs, tells people.
 ///

@@ -8,6 +8,7 @@ import RunPlan
 import RunVocabulary
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// Stores the alerts of a request and hands them to the watch.
 extension HTTPRoutes {

@@ -9,6 +9,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// What the daemon says to those who ask over HTTP, and what it takes from them.
 ///
