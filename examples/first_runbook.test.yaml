@@ -2,27 +2,27 @@
 # The tests of first_runbook.yaml: selfheal test examples/first_runbook.test.yaml
 tests: first_runbook.yaml
 
-# What every case has; a case says what differs.
+# Defaults for every case. A case overrides what differs.
 given:
   cluster: { zookeeper: { zk1: {}, zk2: {}, zk3: {} } }
   start: { at: 10s }
   people: { ada: { roles: sre, after: 2m } }
 
 cases:
-  - case: all is well
+  - case: all members are healthy
     expect:
       outcome: not_needed
       path: [look, is_any_down, not_needed]
       commands: []
       notices: []
 
-  - case: a member that is down is started when a person agrees
+  - case: a member that is down is started after an approval
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
       path: [look, is_any_down, may_i, start_each, start, serves, announce, done]
       commands: [{ zk3: start zookeeper }]
-      notices: [{ to: oncall, says: All of practice serve again }]
+      notices: [{ to: oncall, says: are serving again }]
       ends_after: 2m
       ends_within: 3m
 
@@ -46,13 +46,13 @@ cases:
       outcome: escalated
       path: [look, is_any_down, may_i, hand_over, give_up]
       commands: []
-      notices: [{ severity: critical, says: Nothing was done }]
+      notices: [{ severity: critical, says: No action taken }]
 
-  - case: what is not merely down is left alone
+  - case: a member that is not simply down is not touched
     table:
-      - row: members that nobody can see
+      - row: the members are unreachable
         timeline: [{ at: 1s, cut: [zk2, zk3] }]
-      - row: a member that runs and does not serve
+      - row: a member is running but not serving
         # Its data is newer than what the others serve, so it cannot follow them.
         cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
         timeline: [{ at: 1s, start: zk3 }]
@@ -61,7 +61,7 @@ cases:
       path: [look, is_any_down, hand_over, give_up]
       commands: []
 
-  - case: a member that does not come back ends it
+  - case: a member that does not come back fails the run
     timeline: [{ at: 1s, kill: zk3 }]
     table:
       - row: its command fails
@@ -78,7 +78,7 @@ cases:
       commands: [{ zk3: start zookeeper }]
       notices: [{ severity: critical, says: Failed at start_each }]
 
-  - case: which members are down cannot be told
+  - case: it is unknown which members are down
     timeline: [{ at: 1s, kill: zk2 }, { at: 1s, cut: zk3 }]
     expect:
       outcome: failed
@@ -86,4 +86,4 @@ cases:
       commands: []
 
 cannot_be_walked:
-  - { step: start_each, on: skipped, because: the gate before it is opened only for a member that is down }
+  - { step: start_each, on: skipped, because: the approval before it is requested only if a member is down }

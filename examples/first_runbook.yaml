@@ -1,5 +1,5 @@
-# A first runbook: start the ZooKeeper members of the practice cluster that are down, one at a time, after a person said yes.
-# docs/tutorial.md walks through it.
+# A first runbook: after an approval, start the lab's ZooKeeper members that are down, one at a time. docs/tutorial.md
+# explains it.
 runbook: first_runbook
 title: Start the members that are down
 
@@ -7,7 +7,7 @@ targets:
   ensemble: { role: zookeeper }
 
 steps:
-  # Look before touching anything. A member that refuses the connection is down; one that says nothing is unknown.
+  # Probe before changing anything. A member that refuses the connection is down; one that times out is unknown.
   - id: look
     probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
 
@@ -17,11 +17,11 @@ steps:
         next: not_needed
       - when: steps.look.results.exists(r, !r.answered)
         next: may_i
-      - otherwise: hand_over               # they run and do not serve: starting them again would not help
-      - if_unknown: hand_over              # what nobody saw is no reason to act
+      - otherwise: hand_over               # they are running but not serving, so a start would not help
+      - if_unknown: hand_over              # never act on an unknown state
 
   - id: may_i
-    title: Start what is down?
+    title: Start the members that are down?
     approve:
       message: "Start ${{ steps.look.results.filter(r, !r.answered).map(r, r.target) }} of ${{ cluster.name }}?"
       from: [role:sre]
@@ -44,15 +44,15 @@ steps:
         timeout: 1m
 
   - id: announce
-    notify: { channels: [oncall], message: "All of ${{ cluster.name }} serve again after ${{ run.elapsed }}" }
+    notify: { channels: [oncall], message: "All members of ${{ cluster.name }} are serving again after ${{ run.elapsed }}" }
   - id: done
     finish: { outcome: succeeded }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: every member serves }
+    finish: { outcome: not_needed, message: every member is serving }
 
   - id: hand_over
-    notify: { channels: [oncall], severity: critical, message: "Nothing was done: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: critical, message: "No action taken: ${{ run.reason }}" }
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 

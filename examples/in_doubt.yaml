@@ -1,6 +1,6 @@
-# Shows what happens to a command that leaves no receipt when the engine dies while it runs. docs/operating.md walks through it.
+# Shows what happens to a command without a receipt if the engine crashes while it runs. See docs/operating.md.
 runbook: in_doubt
-title: A command that nobody can ask about afterwards
+title: A command whose outcome is unknown after a crash
 
 targets:
   first: { nodes: [zk1] }

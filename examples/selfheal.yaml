@@ -1,28 +1,30 @@
 # yaml-language-server: $schema=../schemas/selfheal.schema.json
 #
-# A configuration to start from: one Kafka cluster with its ZooKeeper ensemble, spread over two datacenters.
-# Copy it, change the hosts and paste their host keys; every command that needs a cluster reads it with '--config selfheal.yaml'.
+# An example configuration: one Kafka cluster and its ZooKeeper ensemble, in two datacenters. Copy it, change the hosts
+# and paste their host keys. Pass it to commands with '--config selfheal.yaml'.
 #
-# "${NAME}" is replaced from the environment. Keep every secret there: under systemd, 'EnvironmentFile=/etc/selfheal/environment'
-# reads them from a file that only root can read. Relative paths are taken from the folder of this file.
+# "${NAME}" is replaced with the environment variable NAME. Use this for every secret: under systemd,
+# 'EnvironmentFile=/etc/selfheal/environment' reads them from a file that only root can read. Relative paths start at
+# this file's directory.
 
 cluster:
   name: kafka-prod
-  # What ZooKeeper has under /cluster/id. A recovery that ends with another id has restored the wrong tree, and stops.
+  # The value of /cluster/id in ZooKeeper. A recovery that finds another id has restored the wrong data, and stops.
   id: q1Xk2hBTQ8aR7xEw0L5c3A
   # zookeeper_chroot: /kafka               # if Kafka's zookeeper.connect ends in a path
 
-  # Role 'zookeeper', port 'client'. An ensemble of five survives the loss of two, and so of the smaller datacenter.
+  # Role 'zookeeper', port 'client'. An ensemble of five survives the loss of two members, such as the smaller
+  # datacenter.
   zookeeper_nodes:
     - name: zk1
       host: zk1.east.example.com
       port: 2181                           # the default
-      id: 1                                # what 'myid' says
+      id: 1                                # the value in 'myid'
       datacenter: us-east-1
       rack: east-a
-      data_dir: /var/lib/zookeeper         # the folder that has 'myid' and 'version-2'
-      log_dir: /var/lib/zookeeper-log      # where 'dataLogDir' is set; otherwise leave it out
-      ports: { admin: 8080 }               # more ports, by the names that probes use
+      data_dir: /var/lib/zookeeper         # the directory that contains 'myid' and 'version-2'
+      log_dir: /var/lib/zookeeper-log      # only needed if 'dataLogDir' is set
+      ports: { admin: 8080 }               # further ports, which probes refer to by name
       # From /etc/ssh/ssh_host_ed25519_key.pub on the node. Nothing is run on a host whose key is not pinned here.
       ssh: { host_key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOOJgTOPd9THr85yZqguD/bY+5+/AC2r7nvs4SV2BAJ8 zk1 }
     - name: zk2
@@ -67,7 +69,7 @@ cluster:
       jmx_port: 9999
       datacenter: us-east-1
       rack: east-a
-      labels: { tier: gold }               # yours to use in expressions: n.labels['tier']
+      labels: { tier: gold }               # for your own expressions: n.labels['tier']
       ssh: { host_key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINaqa8h9UYIBH1YAGJB8DRso6mOltZrLoKlaHnQ5iM+v kafka1 }
     - name: kafka2
       host: kafka2.east.example.com
@@ -84,10 +86,10 @@ cluster:
       rack: west-a
       ssh:
         host_key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK94c2rIEND/pTdURUyrbEo99R6kTEPxpoH/drbtpQev kafka3
-        address: 10.20.0.33                # where SSH differs from 'host'
+        address: 10.20.0.33                # only needed if the SSH address differs from 'host'
         port: 2222
 
-  # Nodes that are neither: whatever runbooks select by these roles.
+  # Other nodes, which runbooks select by role.
   nodes:
     - name: mirror1
       host: mirror1.west.example.com
@@ -110,13 +112,13 @@ cluster:
       datacenter: us-central-1
       ssh: { host_key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIEmQuNe415nr3qaUnQeJRFkW+EyMoN/xNzvduyGPfBlM control1 }
 
-# For every node that does not say otherwise under its own 'ssh'.
+# Defaults for every node. A node's own 'ssh' overrides them.
 ssh:
   user: selfheal
   port: 22
-  identity_file: id_ed25519                # beside this file
+  identity_file: id_ed25519                # relative to this file
 
-# What 'service: kafka, do: restart' runs on a node. No shell reads these commands: every word arrives as it stands.
+# The commands behind 'service: kafka, do: restart'. No shell interprets them: each word is passed unchanged.
 services:
   zookeeper: systemctl                     # systemctl start|stop|restart|status zookeeper
   kafka:
@@ -126,11 +128,11 @@ services:
     status: [systemctl, status, kafka.service]
   mirror_maker: { systemctl: kafka-mirror-maker@prod.service }
 
-# Who may approve and settle. People are recognised by their login on this machine; without 'unix_user' nobody can speak for them.
-# What is so at this site, for every runbook that has a setting of that name; and what runbooks call other clusters.
+# Site-wide values for the settings of runbooks, and the names of other clusters.
 # settings: { kafka_bin: /usr/lib/kafka/bin }
 # clusters: { mirror: { id: Zk2hBTQ8aR7xEw0L5c3Aq1, datacenter: us-west-2 } }
 
+# The operators who may approve steps and settle commands in doubt. 'unix_user' is their login on this machine, which they need to vote.
 people:
   - { name: ada, unix_user: ada, roles: [sre, on_call] }
   - { name: lin, unix_user: lin, roles: [sre] }
@@ -138,12 +140,12 @@ people:
   - { name: grace, unix_user: grace, roles: [cto] }
   - { name: edsger, unix_user: edsger, roles: [eng_vp] }
 
-# Runbooks name these channels: 'notify: { channels: [oncall] }'.
+# Runbooks refer to these channels by name: 'notify: { channels: [oncall] }'.
 notifications:
   channels:
     oncall:
       kind: smtp
-      server: smtp://mail.example.com:587  # encrypted before the password is sent, or not used
+      server: smtp://mail.example.com:587  # STARTTLS is required before the password is sent
       user: selfheal
       password: ${SMTP_PASSWORD}
       from: Selfheal <selfheal@example.com>
@@ -156,15 +158,15 @@ notifications:
     chat: { kind: slack, url: "${SLACK_URL}" }
     record: { kind: file, path: /var/log/selfheal/notices.jsonl }
 
-# What 'selfheal serve' starts by itself, whom it asks first, and who hears what it decides: docs/watching.md.
+# The runbooks that 'selfheal serve' starts automatically, their approvers and its notifications. See docs/watching.md.
 watch:
   # runbooks: [runbooks/zookeeper_quorum_loss.yaml]
   ask: { from: ["role:on_call"], timeout: 30m }
   channels: [oncall]
 
-# The journal of all runs. A restarted engine reads it to know what it has done. To back it up, see docs/operating.md.
+# The journal of all runs, from which the engine resumes after a restart. To back it up, see docs/operating.md.
 store:
   folder: /var/lib/selfheal
 
 security:
-  requester_may_approve: false             # whoever starts a run does not count among those who approve it
+  requester_may_approve: false             # the user who starts a run cannot approve it

@@ -17,16 +17,16 @@ given:
   until: 6h
 
 cases:
-  # ── Which disks are full? ──
-  - case: every data disk has room
+  # ── Disk usage ──
+  - case: every data disk has free space
     answers: [{ ssh: has-room, from: 2s, stdout: "61 % used\n" }]
     expect: { outcome: not_needed, path: [look, is_any_full, not_needed, quorum_for_retention, set_retention_back, over], commands: [], notices: [] }
 
-  - case: a disk that nobody sees may be the one that is full
+  - case: a disk with unknown usage may be the full one
     table:
-      - row: the program cannot tell
+      - row: the program gives no clear result
         answers: [{ ssh: has-room, on: kafka3, from: 1s, exit_status: 2 }]
-      - row: the host is silent
+      - row: the host does not respond
         answers: [{ ssh: has-room, on: kafka3, from: 1s, silent: true }]
     expect: { outcome: escalated, path: [look, is_any_full, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over], commands: [] }
 
@@ -34,30 +34,30 @@ cases:
     cluster: { brokers: 0, nodes: { kafka2: { roles: mirror, service: kafka } } }
     expect: { outcome: failed, path: [look, tell_failure, quorum_for_retention, set_retention_back, over], commands: [] }
 
-  # ── Room that costs nothing ──
+  # ── The reserve file ──
   - case: the reserve is enough
     answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
     table:
-      - row: and the broker that stopped is started
+      - row: the stopped broker is started
         expect:
           path:
             [look, is_any_full, which_are_full, what_takes_room, tell_what_is_full, give_up_reserves, give_up_reserve,
              look_for_room, is_there_room, has_it_room, down_or_not, session_expires, start_brokers, start_broker, it_takes_connections,
              look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
           commands: [{ kafka2: script }, { kafka2: start kafka }]
-      - row: and a KRaft broker is started without a pause
+      - row: a KRaft broker is started without a pause
         cluster: { zookeeper: 0, controllers: 3 }
         expect: { commands: [{ kafka2: script }, { kafka2: start kafka }] }
-      - row: and the broker still runs
+      - row: the broker is still running
         timeline: [{ at: 40s, start: kafka2 }]
         expect:
           path: [..., has_it_room, down_or_not, look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
           commands: [{ kafka2: script }]
     expect:
       outcome: succeeded
-      notices: [{ to: oncall, severity: critical, says: What takes the room }, { severity: warning, says: Put the reserve back }]
+      notices: [{ to: oncall, severity: critical, says: Largest directories }, { severity: warning, says: Recreate the reserve file }]
 
-  - case: a reserve that cannot be given up ends it
+  - case: the run escalates if the reserve cannot be deleted
     table:
       - row: the command fails
         commands: [{ on: kafka2, step: give_up_reserve, fails: always }]
@@ -65,38 +65,38 @@ cases:
         commands: [{ on: kafka2, step: give_up_reserve, hangs: always }]
     expect: { outcome: escalated, path: [..., give_up_reserve, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
 
-  - case: whether there is room now cannot be told
+  - case: the disk usage is unknown after deleting the reserve
     parameters: { topic: orders }
     table:
-      - row: the program cannot tell
+      - row: the program gives no clear result
         answers: [{ ssh: has-room, on: kafka2, from: 1m2s, exit_status: 2 }]
-      - row: the host is silent
+      - row: the host does not respond
         answers: [{ ssh: has-room, on: kafka2, from: 1m2s, silent: true }]
     expect: { outcome: escalated, path: [..., look_for_room, is_there_room, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
 
-  - case: without room and without a topic nothing further is done
+  - case: the run escalates if the disk is still full and no topic is set
     timeline: [{ at: 40s, start: kafka2 }]
-    answers: [{ ssh: topic-is-there, from: 1s, exit_status: 1, stdout: no topic was named }]
+    answers: [{ ssh: topic-is-there, from: 1s, exit_status: 1, stdout: the topic parameter is not set }]
     expect:
       outcome: escalated
       path: [..., which_topic, may_any_go, no_room, stop_without_room, quorum_for_retention, set_retention_back, over]
       commands: [{ kafka2: script }]
-      notices: [{ severity: critical }, { severity: critical, says: They are not restarted }]
+      notices: [{ severity: critical }, { severity: critical, says: were not restarted }]
 
-  - case: whether there is such a topic cannot be told
+  - case: the topic check gives no result
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }]
     table:
-      - row: the program cannot tell
+      - row: the program gives no clear result
         answers: [{ ssh: topic-is-there, from: 1s, exit_status: 2 }]
-      - row: nobody says anything
+      - row: the probe times out
         answers: [{ ssh: topic-is-there, from: 1s, silent: true }]
     expect:
       outcome: escalated
       path: [..., which_topic, may_any_go, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over]
       commands: [{ kafka2: script }]
 
-  # ── Room that costs records ──
+  # ── Deleting records ──
   - case: no record is deleted where retention cannot free the disk
     parameters: { topic: orders }
     table:
@@ -109,12 +109,12 @@ cases:
       path: [..., can_retention_help, retention_cannot_help, stop_without_retention, quorum_for_retention, set_retention_back, over]
       commands: [{ kafka2: script }]
 
-  - case: a full broker that does not answer may be down
+  - case: a full broker that does not respond may be down
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, hang: kafka2 }]
     expect: { outcome: escalated, path: [..., can_retention_help, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
 
-  - case: the owner of a topic lets its oldest records go, and its retention is set back
+  - case: the topic's owner approves the deletion, and the retention is restored
     parameters: { topic: orders, keep: 12h }
     timeline: [{ at: 40s, start: kafka2 }]
     answers: [{ ssh: has-room, on: kafka2, from: 12m, stdout: "70 % used\n" }]
@@ -129,16 +129,16 @@ cases:
          down_or_not, look_at_directories, restart_brokers, all_replicas, announce, done, quorum_for_retention, set_retention_back, over]
       commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }]
 
-  - case: only the owner of the records can give them away
+  - case: only the topic's owner can approve the deletion
     timeline: [{ at: 40s, start: kafka2 }]
     parameters: { topic: orders }
     table:
       - row: denied
         people: { dana: { answer: deny } }
-      - row: nobody answers
+      - row: the approval times out
         people: { dana: { answer: never } }
         expect: { ends_after: 30m }
-      - row: the owner is somebody else
+      - row: the approver is not the owner
         people: { dana: { roles: sre } }
         expect: { ends_after: 30m }
     expect:
@@ -146,17 +146,17 @@ cases:
       path: [..., may_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over]
       commands: [{ kafka2: script }]
 
-  - case: what was agreed to must still be so
+  - case: the checks are repeated after the approval
     timeline: [{ at: 40s, start: kafka2 }]
     parameters: { topic: orders }
     table:
-      - row: there is room by now
+      - row: there is free space by now
         answers: [{ ssh: has-room, on: kafka2, from: 3m, stdout: "70 % used\n" }]
         expect: { outcome: succeeded, path: [..., still_full, has_it_room, ..., done, quorum_for_retention, set_retention_back, over] }
       - row: the full broker has stopped
         timeline: [{ at: 3m, kill: kafka2 }]
         expect: { outcome: escalated, path: [..., still_full, retention_cannot_help, stop_without_retention, quorum_for_retention, set_retention_back, over] }
-      - row: no broker can be seen any more
+      - row: all brokers become unreachable
         timeline: [{ at: 3m, cut: [kafka1, kafka2, kafka3] }]
         expect: { outcome: escalated, path: [..., still_full, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
       - row: ZooKeeper has lost its quorum
@@ -164,7 +164,7 @@ cases:
         expect: { outcome: escalated, path: [..., still_full, let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
     expect: { commands: [{ kafka2: script }] }
 
-  - case: letting records go does not do what it should
+  - case: lowering the retention does not work
     timeline: [{ at: 40s, start: kafka2 }]
     parameters: { topic: orders }
     table:
@@ -174,11 +174,11 @@ cases:
       - row: it hangs
         commands: [{ on: kafka1, step: let_records_go, hangs: always }]
         expect: { path: [..., let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
-      - row: there is no room after half an hour
+      - row: the disk is still full after 30 minutes
         expect: { path: [..., let_records_go, room_comes, no_room, stop_without_room, quorum_for_retention, set_retention_back, over] }
     expect: { outcome: escalated, commands: [{ kafka2: script }, { kafka1: script }, { kafka1: script }] }
 
-  - case: a retention that cannot be set back is told of
+  - case: a failure to restore the retention is reported
     timeline: [{ at: 40s, start: kafka2 }]
     parameters: { topic: orders }
     answers: [{ ssh: has-room, on: kafka2, from: 12m, stdout: "70 % used\n" }]
@@ -189,15 +189,15 @@ cases:
         commands: [{ on: kafka1, step: set_retention_back, hangs: always }]
     expect:
       path: [..., done, quorum_for_retention, set_retention_back, tell_retention]
-      notices: [..., { to: oncall, severity: critical, says: set it back by hand }]
+      notices: [..., { to: oncall, severity: critical, says: Restore it manually }]
 
   - case: without a ZooKeeper quorum the retention is left to on-call
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 10m, kill: [zk1, zk2] }]
-    expect: { path: [..., quorum_for_retention, tell_retention], notices: [..., { says: set it back by hand }] }
+    expect: { path: [..., quorum_for_retention, tell_retention], notices: [..., { says: Restore it manually }] }
 
   # ── An offline log directory ──
-  - case: a broker with an offline log directory is restarted once there is room
+  - case: a broker with an offline log directory is restarted once there is free space
     timeline: [{ at: 40s, start: kafka2 }, { at: 1m1s, fail_directory: kafka2 }]
     answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
     table:
@@ -212,7 +212,7 @@ cases:
       - row: ZooKeeper has lost its quorum
         timeline: [{ at: 1m6s, kill: [zk1, zk2] }]
         expect: { outcome: escalated, commands: [{ kafka2: script }] }
-      - row: it does not answer
+      - row: it does not respond
         timeline: [{ at: 1m2s, hang: kafka2 }]
         expect: { outcome: escalated, path: [..., look_at_directories, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
 
@@ -231,8 +231,8 @@ cases:
         expect: { commands: [{ kafka2: script }] }
     expect: { path: [..., others_in_sync, may_i_restart, ...] }
 
-  # ── The start ──
-  - case: a start that does not do what it should ends it
+  # ── Starting the broker ──
+  - case: a failed start escalates
     answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
     table:
       - row: the command fails
@@ -241,10 +241,10 @@ cases:
       - row: the command hangs
         commands: [{ on: kafka2, do: start, hangs: always }]
         expect: { path: [..., start_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
-      - row: another broker does not serve
+      - row: another broker is not serving
         timeline: [{ at: 59s, kill: kafka3 }]
         expect: { path: [..., start_broker, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
-      - row: it takes no connections
+      - row: it accepts no connections
         durations: { start_broker: 2h }
         expect: { path: [..., start_broker, it_takes_connections, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
       - row: replicas do not catch up
@@ -252,19 +252,19 @@ cases:
         expect: { path: [..., all_replicas, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
     expect: { outcome: escalated }
 
-  - case: whether it runs cannot be told
+  - case: the broker's state is unknown
     answers: [{ ssh: has-room, on: kafka2, from: 1m2s, stdout: "82 % used\n" }]
     timeline: [{ at: 1m3s235ms, cut: kafka2 }]
     expect: { outcome: escalated, path: [..., has_it_room, down_or_not, cannot_tell, stop_unseen, quorum_for_retention, set_retention_back, over] }
 
-  - case: the records are not let go while it cannot be told who serves
+  - case: no records are deleted while the state of the brokers is unknown
     parameters: { topic: orders }
     timeline: [{ at: 40s, start: kafka2 }, { at: 5m, cut: kafka3 }]
     expect: { outcome: escalated, path: [..., still_full, let_records_go, hand_over, give_up, quorum_for_retention, set_retention_back, over] }
 
 cannot_be_walked:
-  - { step: give_up_reserves, on: skipped, because: is_any_full lets nobody through to it unless a disk is full }
-  - { step: down_or_not, on: otherwise, because: a port is open or it is not; what is not known is if_unknown }
-  - { step: start_brokers, on: [skipped, refused], because: down_or_not lets nobody through unless a port is known to be closed }
+  - { step: give_up_reserves, on: skipped, because: is_any_full leads here only if a disk is full }
+  - { step: down_or_not, on: otherwise, because: a port is open or closed; an unknown state takes if_unknown }
+  - { step: start_brokers, on: [skipped, refused], because: down_or_not leads here only if a port is known to be closed }
   - { step: restart_brokers, on: refused, because: look_at_directories waits until the offline replicas are known }
-  - { step: set_retention_back, on: refused, because: it runs only where let_records_go had a target }
+  - { step: set_retention_back, on: refused, because: it runs only if let_records_go had a target }

@@ -1,40 +1,40 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# The data disk of a broker is full, or nearly. A broker whose disk is full takes its log folder offline, or stops; and a restart heals
-# nothing, it only reads all logs again and stops again. Replicas grow alike, so where one disk is full the next ones are close.
+# Frees space on brokers whose data disk is full or nearly full. A broker with a full disk takes the log directory
+# offline or stops. A restart does not help until there is free space. Replicas grow at the same rate, so other disks
+# are probably close to full too.
 #
-#   what is found                                  what is done
-#   every data disk has room                       nothing
-#   a disk has none, and keeps a reserve file      the reserve is given up, one broker at a time: room to breathe, no record lost
-#   still no room, and the broker is down          nothing further: retention frees nothing on a stopped broker or an offline directory
-#   still no room, and a topic was named           its owner is asked; its oldest records are let go, as many as the question says
-#   still no room, and no topic was named          nothing further: a person gets the list of what takes the room
-#   there is room again, and the broker is down    it is started, when all others serve
-#   there is room, and a log directory is offline  the broker is restarted: only that brings the directory back
+# Findings and actions:
+# - Every data disk has free space: no action.
+# - A full disk has a reserve file: delete the file, one broker at a time. No records are lost.
+# - Still full, and the broker is down: escalate. Retention frees nothing on a stopped broker or an offline directory.
+# - Still full, and 'topic' is set: ask the topic's owner for approval, then delete its oldest records.
+# - Still full, and 'topic' is not set: escalate with a list of the largest directories.
+# - Space was freed, and the broker is down: start it if all other brokers are serving.
+# - Space was freed, and a log directory is offline: restart the broker to bring the directory back.
 #
-# Segment files are never deleted by hand: the broker has them open, and its index and its followers disagree afterwards. Letting
-# records go is a loss, however old they are: so it needs a name, a number and somebody who owns them. What is set for that is set back on
-# every way out.
+# The runbook never deletes segment files directly, because the broker's index and its followers would then disagree. It
+# deletes records by lowering the topic's retention, and restores the retention however the run ends.
 runbook: broker_disk_full
-title: Give a broker whose disk is full room again, without losing what nobody gave away
+title: Free disk space on a broker, deleting records only with approval
 severity: critical
 owner: kafka-platform
 
 parameters:
   data_folder: { type: string, default: /var/lib/kafka, description: "The brokers' log.dirs, separated by commas" }
-  full_at: { type: int, default: 90, description: At how many percent a disk counts as full }
-  room_at: { type: int, default: 85, description: Below how many percent it has room again }
+  full_at: { type: int, default: 90, description: The disk usage in percent at which a disk counts as full }
+  room_at: { type: int, default: 85, description: The disk usage in percent below which a disk has enough free space again }
   reserve:
     type: string
     default: /var/lib/kafka/selfheal-reserve
-    description: "A file that does nothing but take room, so that there is some to give (fallocate -l 20G); several are separated by commas"
-  topic: { type: string, default: "", description: The topic whose oldest records may be let go if nothing else helps; empty for none }
-  keep: { type: duration, default: 1d, description: "How much of it stays: what is older goes" }
+    description: A placeholder file that can be deleted to free space (fallocate -l 20G); separate several with commas
+  topic: { type: string, default: "", description: The topic whose oldest records may be deleted as a last resort; empty for none }
+  keep: { type: duration, default: 1d, description: How much of that topic to keep; older records are deleted }
 
-# The configuration says what is so at this site, for all runbooks at once.
+# Site-wide values. The configuration sets them once for all runbooks.
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: Where the brokers keep Kafka's own programs }
-  bootstrap: { type: string, default: "localhost:9092", description: "The listener that these programs ask, as a broker itself reaches it" }
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
   command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
 
@@ -60,7 +60,7 @@ properties:
 
 steps:
   - id: look
-    title: Which disks are full?
+    title: Check disk usage
     probe:
       targets: brokers
       ssh:
@@ -77,7 +77,7 @@ steps:
             [ "$most" -ge 0 ] || exit 2
             echo "$most % used ($fullest)"
             [ "$most" -lt "$2" ]
-          - has-room                       # exit 0: less is used on every disk · 1: as much or more on one · anything else: cannot tell
+          - has-room                       # exit 0: all disks are below the limit; 1: at least one is not; other: unknown
           - ${{ parameters.data_folder }}
           - ${{ string(parameters.full_at) }}
     timeout: 20s
@@ -88,13 +88,13 @@ steps:
       - when: steps.look.results.exists(r, r.answered && r.exit_status == 1) && steps.look.results.all(r, r.exit_status < 2)
         next: which_are_full
       - otherwise: cannot_tell
-      - if_unknown: cannot_tell            # one that nobody reaches may be the one that is full
+      - if_unknown: cannot_tell            # an unreachable broker may be the full one
   - id: which_are_full
     set: { full: "steps.look.results.filter(r, r.exit_status == 1).sortBy(r, r.target.name).map(r, r.target)" }
 
-  # ── What takes the room, before anything is moved: the answer is half the cure. ──
+  # ── Record what uses the space before changing anything ──
   - id: what_takes_room
-    title: What takes the room?
+    title: List the largest directories
     probe:
       targets: full
       ssh:
@@ -104,7 +104,8 @@ steps:
           - |
             set -f; IFS=,
             df -P -- $1
-            # The twelve largest partitions in MiB; a heap dump or a log of the system on the same disk would be here, too.
+            # The twelve largest directories in MiB. These are usually partitions, but may hold heap dumps or system
+            # logs.
             du -xm --max-depth=1 -- $1 2>/dev/null | sort -rn | head -n 12
           - what-takes-room
           - ${{ parameters.data_folder }}
@@ -114,10 +115,11 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        Data disks of ${{ cluster.name }} are full: ${{ steps.look.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}.
-        What takes the room: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
+        Data disks of ${{ cluster.name }} are full:
+        ${{ steps.look.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}. Largest directories:
+        ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
 
-  # ── Room that costs nothing: the reserve. ──
+  # ── Free space without losing records: delete the reserve file ──
   - id: give_up_reserves
     for_each: { as: node, in: full, stop_after_failures: 1 }
     steps:
@@ -126,22 +128,22 @@ steps:
           targets: "[node]"
           script: |
             set -euf; IFS=,
-            # Only a plain file of the name that was agreed on: nothing else on this disk may go.
+            # Delete only regular files with the configured names.
             for file in $RESERVE; do
               if [ -f "$file" ] && [ ! -L "$file" ]; then
                 rm -- "$file"
-                echo "removed the reserve $file"
+                echo "removed the reserve file $file"
               else
-                echo "there is no reserve $file"
+                echo "the reserve file $file does not exist"
               fi
             done
           env: { RESERVE: "${{ parameters.reserve }}" }
           effect: changes
-          repeat: safe                     # a file that is gone stays gone
+          repeat: safe                     # deleting a file twice is harmless
         timeout: 1m
     if_failed: hand_over
   - id: look_for_room
-    title: Have they room now?
+    title: Check disk usage again
     probe:
       targets: full
       ssh: { command: [sh, -c, *room, has-room, "${{ parameters.data_folder }}", "${{ string(parameters.room_at) }}"] }
@@ -155,11 +157,11 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
 
-  # ── Room that costs records: by name, by number, by whoever owns them. ──
+  # ── Free space by deleting records, with the approval of the topic's owner ──
   - id: which_are_short
     set: { still_short: "steps.look_for_room.results.filter(r, r.exit_status != 0).map(r, r.target)" }
   - id: do_they_run
-    title: Do the full brokers run, with their log directories online?
+    title: Check that the full brokers are running with their log directories online
     probe: { targets: still_short, kafka: { ask: [replication] } }
     timeout: 10s
   - id: can_retention_help
@@ -169,7 +171,7 @@ steps:
       - otherwise: retention_cannot_help
       - if_unknown: cannot_tell
   - id: which_topic
-    title: Was a topic named, and has it records on the full disks?
+    title: Check that the topic has partitions on the full disks
     probe:
       targets: still_short
       ssh:
@@ -177,7 +179,7 @@ steps:
           - sh
           - -c
           - |
-            [ -n "$4" ] || { echo "no topic was named"; exit 1; }
+            [ -n "$4" ] || { echo "the topic parameter is not set"; exit 1; }
             topics=$("$1/kafka-topics.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --list) || exit 2
             printf '%s\n' "$topics" | grep -Fqx -- "$4" || { echo "there is no topic '$4'"; exit 1; }
             set -f; IFS=,
@@ -188,7 +190,7 @@ steps:
               printf '%s\n' "$names" | sed -n 's/-[0-9][0-9]*$//p' | grep -Fqx -- "$4" ||
                 { echo "topic '$4' has no partition in $folder"; exit 1; }
             done
-          - topic-is-there                 # exit 0: it is on every full disk · 1: it is not, or none was named · anything else: cannot tell
+          - topic-is-there                 # exit 0: it is on every full disk; 1: it is not, or no topic is set; other: unknown
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
           - ${{ settings.command_config }}
@@ -205,29 +207,29 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
   - id: may_records_go
-    title: Let the oldest records of a topic go?
+    title: Delete the oldest records of a topic?
     approve:
       message: |
-        Disks of ${{ cluster.name }} are full, and there is no reserve left:
+        Disks of ${{ cluster.name }} are full, and no reserve file is left:
         ${{ steps.look_for_room.results.map(r, r.target.name + ' ' + r.stdout.trim()) }}
-        Let all records of topic '${{ parameters.topic }}' go that are older than ${{ parameters.keep }}? They are lost for everybody who
-        has not read them. The topic's own retention is set back afterwards.
-        What takes the room: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
+        Delete all records of topic '${{ parameters.topic }}' that are older than ${{ parameters.keep }}?
+        Consumers that have not read them lose them. The topic's retention is restored afterwards.
+        Largest directories: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
       from: [role:kafka_owner]
       needed: 1
       timeout: 30m
       on_timeout: refused
       channels: [oncall]
     if_failed: hand_over
-  # The answer may have taken half an hour, in which a full broker may have stopped.
+  # The approval can take 30 minutes, and a full broker may have stopped in that time.
   - id: who_serves
-    title: Is it still needed?
+    title: Check that the disks are still full
     probe:
       targets: still_short
       ssh: { command: [sh, -c, *room, has-room, "${{ parameters.data_folder }}", "${{ string(parameters.room_at) }}"] }
     timeout: 20s
   - id: do_they_still_run
-    title: Can it still help?
+    title: Check that the full brokers are still running
     probe: { targets: still_short, kafka: { ask: [replication] } }
     timeout: 10s
   - id: still_full
@@ -244,13 +246,13 @@ steps:
       && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
     run:
-      targets: "brokers.filter(b, b.serving).sortBy(b, b in full).slice(0, 1)"   # it writes a file, so a host with room comes first
+      targets: "brokers.filter(b, b.serving).sortBy(b, b in full).slice(0, 1)"   # the script writes a file, so prefer a host with free space
       script: |
         set -eu
         umask 077
         folder="$HOME/.selfheal/retention-$RUN"
         mkdir -p "$folder"
-        # What the topic itself had, if it had anything: it is put back from this file.
+        # Save the topic's own retention, if it has one, so that it can be restored.
         if [ ! -e "$folder/before" ]; then
           "$BIN/kafka-configs.sh" --bootstrap-server "$SERVER" ${CONFIG:+--command-config "$CONFIG"} \
             --entity-type topics --entity-name "$TOPIC" --describe >"$folder/all"
@@ -266,12 +268,12 @@ steps:
         CONFIG: ${{ settings.command_config }}
         TOPIC: ${{ parameters.topic }}
         KEEP: ${{ string(parameters.keep.getMilliseconds() + parameters.keep.getSeconds() * 1000) }}
-      effect: moves_data                   # to the guard rails: something that can lose data, and needs the approval above
+      effect: moves_data                   # tells the guard rails that this step can lose data and needs the approval above
     timeout: 2m
     if_failed: hand_over
-  # Brokers look every five minutes (log.retention.check.interval.ms), and remove files a minute after that.
+  # Brokers check retention every five minutes (log.retention.check.interval.ms), and delete files a minute later.
   - id: room_comes
-    title: Do they get room?
+    title: Wait for free space
     wait:
       targets: still_short
       ssh: { command: [sh, -c, *room, has-room, "${{ parameters.data_folder }}", "${{ string(parameters.room_at) }}"] }
@@ -281,9 +283,9 @@ steps:
     timeout: 30m
     if_failed: no_room
 
-  # ── Room again: now, and only now, a start helps. ──
+  # ── There is free space again, so a start can succeed ──
   - id: has_it_room
-    title: Is any of them down?
+    title: Check whether any of these brokers is down
     probe: { targets: full, tcp: { port: broker } }
     timeout: 10s
   - id: down_or_not
@@ -313,12 +315,12 @@ steps:
         timeout: 2m
       - id: it_takes_connections
         wait: { targets: "[idle]", tcp: { port: broker }, until: result.open, every: 10s, consecutive: 2 }
-        timeout: 1h                        # its logs were not closed in order: it reads them first
+        timeout: 1h                        # log recovery after an unclean shutdown can be slow
     if_failed: hand_over
 
-  # ── A broker with several log directories takes the full one offline and keeps running. Only a restart brings it back. ──
+  # A broker with several log directories takes the full one offline and keeps running. Only a restart brings it back.
   - id: look_at_directories
-    title: Is a log directory offline?
+    title: Check for offline log directories
     wait: { targets: full, kafka: { ask: [replication] }, until: result.serving && result.offline_replicas >= 0, every: 5s }
     timeout: 5m
     if_failed: hand_over
@@ -329,7 +331,7 @@ steps:
       stop_after_failures: 1
     steps:
       - id: others_in_sync
-        title: The only replicas that are missing are its own
+        title: Wait until only this broker's replicas are out of sync
         wait:
           targets: "[broken]"
           kafka: { ask: [replication] }
@@ -340,12 +342,12 @@ steps:
         if_timed_out: may_i_restart
         next: restart_broker
       - id: may_i_restart
-        title: Restart it although replicas of other brokers are missing?
+        title: Restart the broker although other brokers have replicas out of sync?
         approve:
           message: |
-            A log directory of ${{ broken }} in ${{ cluster.name }} is offline, and only a restart brings it back. Replicas of other
-            brokers are missing, too (${{ steps.others_in_sync.results[0].under_replicated }} partitions are under-replicated), so some
-            partitions may refuse writes or go offline during the restart. Restart it?
+            A log directory of ${{ broken }} in ${{ cluster.name }} is offline, and only a restart brings it back.
+            Other brokers also have replicas out of sync (${{ steps.others_in_sync.results[0].under_replicated }} partitions are under-replicated).
+            Some partitions may refuse writes or go offline during the restart. Restart the broker?
           from: [role:kafka_owner]
           needed: 1
           timeout: 30m
@@ -362,7 +364,7 @@ steps:
     if_failed: hand_over
 
   - id: all_replicas
-    title: Every partition has all of its replicas, and the disks keep their room
+    title: Wait until all partitions are fully replicated
     wait:
       targets: brokers
       kafka: { ask: [metadata, replication] }
@@ -376,21 +378,22 @@ steps:
       channels: [oncall]
       severity: warning
       message: >-
-        ${{ full }} of ${{ cluster.name }} have room again after ${{ run.elapsed }}. What filled them goes on: more disk, a shorter
-        retention or fewer records are for a person to decide. Put the reserve back: ${{ parameters.reserve }}
+        ${{ full }} of ${{ cluster.name }} have free disk space again after ${{ run.elapsed }}. The disks will fill up
+        again unless you add space, shorten the retention or write fewer records. Recreate the reserve file:
+        ${{ parameters.reserve }}
   - id: done
     finish: { outcome: succeeded }
 
-  # ── Ways out ──
+  # ── Escalations and other endings ──
   - id: retention_cannot_help
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ still_short }} of ${{ cluster.name }} have no room. No records were deleted, because a full broker is down or has an offline log
-        directory: Kafka applies no retention there, so only the other brokers would lose records. Enlarge the disk or move files that
-        are not Kafka's, then run this runbook again.
-        What takes the room: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
+        The disks of ${{ still_short }} in ${{ cluster.name }} are still full. No records were deleted, because a full
+        broker is down or has an offline log directory. Kafka applies no retention there, so only the other brokers
+        would lose records. Enlarge the disk or move files that are not Kafka's, then run this runbook again. Largest
+        directories: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
   - id: stop_without_retention
     finish: { outcome: escalated, message: a full broker is down or has an offline log directory }
 
@@ -399,14 +402,15 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ full }} of ${{ cluster.name }} have no room, and nothing further may be let go. They are not restarted: a restart fails for want
-        of room. ${{ run.reason }} ${{ steps.which_topic.results.map(r, r.stdout.trim()).join(' ') }}
-        What takes the room: ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
+        The disks of ${{ full }} in ${{ cluster.name }} are still full, and the runbook cannot free more space. The
+        brokers were not restarted, because a restart fails on a full disk. Free space manually. ${{ run.reason }}
+        ${{ steps.which_topic.results.map(r, r.stdout.trim()).join(' ') }} Largest directories:
+        ${{ steps.what_takes_room.results.map(r, r.target.name + ': ' + r.stdout) }}
   - id: stop_without_room
-    finish: { outcome: escalated, message: there is no room left to give }
+    finish: { outcome: escalated, message: no more disk space can be freed }
 
   - id: cannot_tell
-    notify: { channels: [oncall], severity: critical, message: "Nothing further was done to the disks of ${{ cluster.name }}: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: critical, message: "No further action taken on the disks of ${{ cluster.name }}, because a check gave no clear result: ${{ run.reason }}" }
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -416,13 +420,13 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: every data disk has room }
+    finish: { outcome: not_needed, message: every data disk has free space }
 
 on_failure:
   - id: tell_failure
     notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
 
-# The shorter retention must not outlive the run: forgotten, it eats the topic for good.
+# Always restore the retention. Otherwise the topic would keep losing records.
 finally:
   # Without a ZooKeeper quorum each call of kafka-configs.sh blocks a request handler of a broker.
   - id: quorum_for_retention
@@ -437,7 +441,7 @@ finally:
       script: |
         set -eu
         before="$HOME/.selfheal/retention-$RUN/before"
-        # Without the file nothing was changed: it is written first.
+        # The file is written before the change, so without it there is nothing to restore.
         [ -e "$before" ] || exit 0
         old=$(cat "$before")
         if [ -n "$old" ]; then
@@ -455,10 +459,10 @@ finally:
         CONFIG: ${{ settings.command_config }}
         TOPIC: ${{ parameters.topic }}
       effect: changes
-      repeat: safe                         # setting it back twice is setting it back
+      repeat: safe                         # restoring twice is harmless
     timeout: 2m
     retry: { attempts: 3, backoff: exponential, initial: 10s }
-    deadline: 30m                          # also for a doubt that nobody settles: the run's own does not reach here
+    deadline: 30m                          # also limits the wait for a command in doubt; the run's deadline does not apply here
     if_failed: tell_retention
   - id: over
     finish: { outcome: succeeded }
@@ -466,4 +470,6 @@ finally:
     notify:
       channels: [oncall]
       severity: critical
-      message: "The retention of topic '${{ parameters.topic }}' is still ${{ parameters.keep }}: set it back by hand, or its records keep going."
+      message: >-
+        The retention of topic '${{ parameters.topic }}' could not be restored and is still ${{ parameters.keep }}.
+        Restore it manually, or Kafka will keep deleting its records.

@@ -9,21 +9,21 @@ given:
   start: { at: 10s }
 
 cases:
-  - case: every broker is there
+  - case: every broker is up
     expect: { outcome: not_needed, path: [look, who_is_down, not_needed], commands: [], notices: [] }
 
-  - case: two brokers fall, and a trigger starts it
+  - case: the trigger fires when two brokers fail
     start: on_trigger
     timeline: [{ at: 1s, kill: [kafka2, kafka5] }]
     expect: { outcome: succeeded, commands: [{ kafka2: start kafka }, { kafka5: start kafka }] }
 
-  - case: one broker that falls starts nothing here
+  - case: the trigger does not fire for one failed broker
     start: on_trigger
     timeline: [{ at: 1s, kill: kafka2 }]
     until: 1h
     expect: { outcome: not_started }
 
-  - case: most brokers fall, and a trigger starts it
+  - case: the trigger fires when most brokers fail
     start: on_trigger
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     expect:
@@ -31,14 +31,14 @@ cases:
       path: [look, ..., announce, done]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
 
-  - case: the broker that fell last has the only replicas in sync, and those before it make nothing better
+  - case: only the last broker has in-sync replicas, so the earlier starts do not improve the counts
     cluster: { zookeeper: 3, brokers: 3 }
     timeline: [{ at: 1s, kill: kafka1 }, { at: 2s, kill: kafka2 }, { at: 3s, kill: kafka3 }]
     expect:
       outcome: succeeded
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }]
 
-  - case: the cluster of another datacenter is no measure
+  - case: the cluster of another datacenter is ignored
     cluster:
       zookeeper: 3
       brokers:
@@ -62,9 +62,9 @@ cases:
     expect:
       outcome: succeeded
       commands: [{ kafka2: start kafka }, { kafka3: start kafka }]
-      notices: [{ severity: critical }, { severity: info, says: is whole again }]
+      notices: [{ severity: critical }, { severity: info, says: has recovered }]
 
-  - case: a combined cluster that is all down gets its majority first
+  - case: a combined cluster that is completely down gets its controller majority first
     cluster: { zookeeper: 0, brokers: 3, controllers: combined }
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3] }]
     expect:
@@ -86,7 +86,7 @@ cases:
       commands: [{ kafka2: start kafka }, { kafka3: start kafka }]
       notices: [..., { severity: warning, says: kafka2 of practice has not caught up }, ...]
 
-  - case: a blip is no cascade
+  - case: a short outage is not a cascade
     start: on_trigger
     monitors: { every: 5s }
     timeline: [{ at: 1s, cut: [kafka1, kafka2, kafka3, kafka4] }, { at: 12s, heal: [kafka1, kafka2, kafka3, kafka4] }]
@@ -105,8 +105,8 @@ cases:
          wait_between, start_broker, broker_recovers, broker_catches_up, tell_it_is_behind,
          validate_cluster, is_the_quorum_there, announce, done]
       commands: [{ kafka1: start kafka }, { kafka2: start kafka }, { kafka3: start kafka }, { kafka4: start kafka }]
-      notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: is whole again }]
-      # Three pauses of two minutes are in it.
+      notices: [{ severity: critical, says: conservative recovery }, { severity: info, says: has recovered }]
+      # Includes three pauses of two minutes.
       ends_after: 6m
       ends_within: 20m
 
@@ -140,29 +140,29 @@ cases:
           commands: []
           notices: [{ severity: critical, says: runbook kraft_quorum_loss }]
 
-  - case: brokers that cannot be seen may be serving others
+  - case: unreachable brokers may still be serving clients
     timeline: [{ at: 1s, cut: [kafka1, kafka2, kafka3, kafka4] }]
     expect: { outcome: escalated, path: [look, who_is_down, cannot_tell, stop_unseen], commands: [] }
 
-  - case: nothing is started while the falling goes on
+  - case: nothing is started while brokers keep failing
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     table:
-      - row: brokers come back by themselves
+      - row: the brokers recover on their own
         timeline: [{ at: 19s500ms, start: [kafka1, kafka2, kafka3, kafka4] }]
         expect: { outcome: not_needed, path: [..., still_falling, back_by_themselves, nothing_to_do] }
-      - row: another one falls
+      - row: another broker fails
         timeline: [{ at: 20s, kill: kafka5 }]
         expect: { outcome: escalated, path: [..., still_falling, hand_over, give_up] }
-      - row: the others are lost from sight
+      - row: the others become unreachable
         timeline: [{ at: 20s, cut: [kafka5, kafka6] }]
         expect: { outcome: escalated, path: [..., still_falling, cannot_tell, stop_unseen] }
     expect: { commands: [] }
 
-  - case: some come back by themselves, and the others are started
+  - case: some recover on their own, and the others are started
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 19s500ms, start: [kafka1, kafka2] }]
     expect: { outcome: succeeded, commands: [{ kafka3: start kafka }, { kafka4: start kafka }] }
 
-  - case: the first broker that does not come back ends it
+  - case: the run stops at the first broker that does not come back
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }]
     table:
       - row: its command fails
@@ -171,7 +171,7 @@ cases:
       - row: its command hangs
         commands: [{ on: kafka1, do: start, hangs: always }]
         expect: { path: [..., start_broker, hand_over, give_up] }
-      - row: it dies again
+      - row: it crashes again
         timeline: [{ at: 1m5s, kill: kafka1 }]
         expect: { path: [..., start_broker, broker_recovers, hand_over, give_up], commands: [{ kafka1: start kafka }] }
     expect:
@@ -179,29 +179,29 @@ cases:
       commands: [{ kafka1: start kafka }, { kafka1: start kafka }]
       notices: [..., { severity: critical, says: Stopped at recover_brokers }]
 
-  - case: no broker is started when ZooKeeper falls meanwhile
+  - case: no broker is started if ZooKeeper fails in the meantime
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 20s, kill: [zk1, zk2] }]
     expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up], commands: [] }
 
-  - case: a broker that is lost from sight stops the next start
+  - case: an unreachable broker blocks the next start
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 2m30s, cut: kafka6 }]
     expect:
       outcome: escalated
       path: [..., "recover_brokers[1]/start_broker", hand_over, give_up]
       commands: [{ kafka1: start kafka }]
 
-  - case: a cluster that does not become whole is handed over
+  - case: the run escalates if the cluster does not recover fully
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: kafka6 }]
     expect:
       outcome: escalated
       path: [..., recover_brokers, ..., validate_cluster, hand_over, give_up]
       ends_after: 30m
 
-  - case: a cluster that has lost its quorum meanwhile is not called whole
+  - case: a cluster that lost its quorum in the meantime is not reported as recovered
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, kill: [zk1, zk2] }]
     expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
 
-  - case: nor is one whose quorum cannot be seen
+  - case: a cluster whose quorum is unknown is not reported as recovered
     timeline: [{ at: 1s, kill: [kafka1, kafka2, kafka3, kafka4] }, { at: 9m50s, cut: [zk1, zk2] }]
     expect: { outcome: escalated, path: [..., is_the_quorum_there, hand_over, give_up] }
 
@@ -210,6 +210,6 @@ cases:
     expect: { outcome: failed, path: [look, tell_failure], notices: [{ severity: critical, says: Failed at look }] }
 
 cannot_be_walked:
-  - { step: recover_brokers, on: skipped, because: it comes after a look that saw a broker down }
+  - { step: recover_brokers, on: skipped, because: it follows a probe that found a broker down }
   - { step: broker_recovers, on: refused, because: its targets are nodes that are known to have been down }
   - { step: broker_catches_up, on: refused, because: its targets are nodes that are known to have been down }

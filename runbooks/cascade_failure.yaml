@@ -1,13 +1,14 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Several brokers are down, two or all of them. Whatever felled them may still be there, and a broker that starts takes over leaders,
-# replicates and loads the ones that are left. So: wait until the falling has stopped, start one broker at a time, and let the next one begin
-# only when the last is known to serve and to catch up. The first broker that does not come back ends it: a person looks at the log.
+# Recovers a cluster in which two or more brokers are down. The cause may still be present, and a starting broker adds
+# replication load to the remaining ones. The runbook therefore waits until no more brokers fail, then starts one broker
+# at a time and waits for it to serve and catch up. It escalates at the first broker that does not come back.
 #
-# A combined node (broker and KRaft controller in one process) cannot serve until a majority of the controllers runs. If the quorum fell with
-# the brokers, the nodes that it needs are started first, without a wait between them.
+# A combined node (broker and KRaft controller in one process) cannot serve until a majority of the controllers is
+# running. If the quorum was lost with the brokers, the nodes that it needs are started first, with no pause between
+# them.
 runbook: cascade_failure
-title: Bring back brokers of which several fell, one at a time
+title: Recover several failed brokers, one at a time
 severity: critical
 owner: kafka-platform
 
@@ -15,30 +16,30 @@ parameters:
   settle_time:
     type: duration
     default: 30s
-    description: How long no further broker may fall before the first one is started
+    description: How long to wait for further failures before starting the first broker
   inter_recovery_delay:
     type: duration
     default: 120s
-    description: The pause between a broker that was validated and the start of the next
+    description: The pause between validating one broker and starting the next
   validation_timeout:
     type: duration
     default: 300s
-    description: How long a broker that was started may take to serve, and then to catch up
+    description: How long a started broker may take to serve, and then to catch up
   threshold_percentage:
     type: int
     default: 50
-    description: Above this share of brokers being down it is a cascade at once; two that stay down for a minute are one in any case
+    description: The percentage of down brokers above which recovery starts after 15s; two down brokers start it after 1m
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
 
 targets:
-  ensemble: { role: zookeeper }            # of a KRaft cluster this is empty, and the controllers are not
+  ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
 triggers:
-  # A broker that cannot be seen is not a broker that is down: while too many are unknown, neither of these holds.
+  # An unreachable broker is unknown, not down. Neither trigger fires while too many brokers are unknown.
   - condition: size(brokers.filter(b, b.health == 'down')) * 100 > parameters.threshold_percentage * size(brokers)
     for: 15s
     cooldown: 1h
@@ -69,7 +70,7 @@ properties:
 
 steps:
   - id: look
-    title: Look at every broker before touching one
+    title: Check every broker before changing anything
     probe: { targets: brokers, tcp: { port: broker } }
     timeout: 10s
 
@@ -80,31 +81,31 @@ steps:
       - when: >-
           size(steps.look.results.filter(r, !r.open && 'kraft_controller' in r.target.roles)) > size(controllers) - quorum(controllers)
           && size(controllers) > 0
-        next: announce_start               # the quorum comes back with these nodes
+        next: announce_start               # starting these nodes restores the quorum
       - when: >-
           (size(ensemble) > 0 && size(ensemble.filter(n, n.serving)) < quorum(ensemble))
           || (size(controllers) > 0 && size(controllers.filter(n, n.serving)) < quorum(controllers))
         next: quorum_first
       - otherwise: announce_start
-      - if_unknown: cannot_tell            # a broker that nobody reaches may be serving others
+      - if_unknown: cannot_tell            # an unreachable broker may still be serving clients
 
   - id: announce_start
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ cluster.name }} has lost ${{ steps.look.results.filter(r, !r.open).map(r, r.target) }}: conservative recovery, one broker at a
-        time, begins in ${{ parameters.settle_time }} if no further one falls.
+        Brokers ${{ steps.look.results.filter(r, !r.open).map(r, r.target) }} of ${{ cluster.name }} are down. A
+        conservative recovery, one broker at a time, begins in ${{ parameters.settle_time }} if no other broker fails.
 
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists, so the pause is at least that long.
   - id: settle
-    title: Let the falling stop
+    title: Wait for further failures
     pause: >-
       size(ensemble) > 0 && parameters.settle_time < settings.zookeeper_session_timeout + duration('3s')
       ? settings.zookeeper_session_timeout + duration('3s') : parameters.settle_time
 
   - id: look_again
-    title: Has the falling stopped?
+    title: Check that no other broker has failed
     probe: { targets: brokers, tcp: { port: broker } }
     timeout: 10s
 
@@ -118,13 +119,13 @@ steps:
       - if_unknown: cannot_tell
 
   - id: needed_voters
-    title: The combined nodes that the controllers need for a majority
+    title: Select the combined nodes needed for a controller majority
     set:
       first: >-
         cel.bind(down, steps.look_again.results.filter(r, !r.open && 'kraft_controller' in r.target.roles).map(r, r.target),
         size(down) == 0 ? down : down.slice(0, math.greatest(0, size(down) - (size(controllers) - quorum(controllers)))))
   - id: fallen_brokers
-    title: The brokers that are down, those nodes first and then by name
+    title: List the down brokers, those nodes first and then by name
     set:
       fallen: steps.look_again.results.filter(r, !r.open).map(r, r.target).sortBy(b, b.name).sortBy(b, !(b in first))
 
@@ -137,13 +138,14 @@ steps:
       stop_after_failures: 1
     steps:
       - id: wait_between
-        title: Leave the brokers that are back time to take their load
+        title: Give the recovered brokers time to take their load
         when: node != fallen[0] && !(node in first)
         pause: parameters.inter_recovery_delay
 
       - id: start_broker
         run: { targets: "[node]", service: kafka, do: start }
-        # A broker that starts without a quorum exits. If another broker has fallen since, or one that was started, the run stops.
+        # A broker that starts without a quorum exits. The run also stops if another broker has failed since the last
+        # check.
         require: >-
           node in first ? brokers.filter(b, !(b in fallen)).all(b, b.answered)
           : (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
@@ -154,7 +156,7 @@ steps:
 
       # The timeout includes log recovery after an unclean shutdown.
       - id: broker_recovers
-        title: The cluster lists it as alive
+        title: Wait until the cluster lists the broker as alive
         when: "!(node in first) || node == first[size(first) - 1]"
         wait:
           targets: "node in first ? first : [node]"
@@ -164,10 +166,11 @@ steps:
           consecutive: 3
         timeout: parameters.validation_timeout
 
-      # Its own replicas are the measure, because the cluster's counts need not improve before the last broker is back. Partitions without
-      # a leader do not count: they wait for the replica that was last in sync, which may be on a later broker.
+      # Check only this broker's replicas, because cluster-wide counts may not improve until the last broker is back.
+      # Partitions without a leader do not count: they wait for their last in-sync replica, which may be on a later
+      # broker.
       - id: broker_catches_up
-        title: Its replicas are in sync
+        title: Wait until its replicas are in sync
         when: "!(node in first) || node == first[size(first) - 1]"
         wait:
           targets: "node in first ? first : [node]"
@@ -178,19 +181,20 @@ steps:
         timeout: parameters.validation_timeout
         if_timed_out: tell_it_is_behind
 
-      # Catching up can take hours, which is no reason to leave the other brokers down.
+      # Catching up can take hours, so do not leave the other brokers down for that long.
       - id: tell_it_is_behind
         when: steps.broker_catches_up.outcome == 'timed_out'
         notify:
           channels: [oncall]
           severity: warning
           message: >-
-            ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }}
-            (replicas behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The recovery continues if it still serves.
+            ${{ node }} of ${{ cluster.name }} has not caught up after ${{ parameters.validation_timeout }} (replicas
+            behind: ${{ steps.broker_catches_up.results.map(r, r.lagging_replicas) }}). The recovery continues if it is
+            still serving.
     if_failed: hand_over
 
   - id: validate_cluster
-    title: Every broker serves, no partition is offline, replication is complete
+    title: Check that all brokers are serving and all partitions are online and fully replicated
     wait:
       targets: brokers
       kafka: { ask: [metadata, replication] }
@@ -200,7 +204,7 @@ steps:
     timeout: 30m
     if_failed: hand_over
 
-  # Brokers serve on when their quorum goes, so that their word says nothing of it.
+  # Brokers keep serving after the quorum is lost, so check the quorum separately.
   - id: is_the_quorum_there
     choose:
       - when: >-
@@ -214,7 +218,7 @@ steps:
     notify:
       channels: [oncall]
       severity: info
-      message: "${{ cluster.name }} is whole again after ${{ run.elapsed }}; recovered: ${{ fallen }}"
+      message: "${{ cluster.name }} has recovered after ${{ run.elapsed }}. Brokers started: ${{ fallen }}"
   - id: done
     finish: { outcome: succeeded }
 
@@ -222,26 +226,29 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "The brokers of ${{ cluster.name }} came back by themselves; nothing was done."
+      message: The brokers of ${{ cluster.name }} recovered on their own. No action taken.
   - id: nothing_to_do
-    finish: { outcome: not_needed, message: brokers came back by themselves }
+    finish: { outcome: not_needed, message: the brokers recovered on their own }
 
   - id: quorum_first
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        Nothing was done to the brokers of ${{ cluster.name }}: ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum,
-        and a broker that starts without one exits. Restore the quorum first:
-        runbook ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
+        No action taken on the brokers of ${{ cluster.name }}:
+        ${{ size(ensemble) > 0 ? 'ZooKeeper has' : 'its controllers have' }} no quorum, and a broker that starts without
+        one exits. Restore the quorum first with runbook
+        ${{ size(ensemble) > 0 ? 'zookeeper_quorum_loss' : 'kraft_quorum_loss' }}.
   - id: stop_before_quorum
-    finish: { outcome: escalated, message: there is no quorum of those whom brokers register with }
+    finish: { outcome: escalated, message: ZooKeeper or the controllers have no quorum }
 
   - id: cannot_tell
     notify:
       channels: [oncall]
       severity: critical
-      message: "Nothing was done to ${{ cluster.name }}: too many of its nodes cannot be seen. ${{ run.reason }}"
+      message: >-
+        No action taken on ${{ cluster.name }}: too many nodes are unreachable, so their state is unknown. Check the
+        network. Details: ${{ run.reason }}
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -251,7 +258,7 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: every broker takes connections }
+    finish: { outcome: not_needed, message: every broker accepts connections }
 
 on_failure:
   - id: tell_failure

@@ -1,42 +1,40 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# A consumer group is far behind. Nearly always that is the consumers' matter and not the cluster's: they are down, they wait for something
-# of their own, or they rebalance without end. So this finds out whose matter it is, starts consumers that are merely down, and otherwise
-# tells whoever owns them what was seen.
+# Diagnoses a lagging consumer group. The cause is usually in the consumers: they are down, blocked or rebalancing
+# constantly. The runbook starts consumers that are down, and otherwise reports its findings to their owner.
 #
-#   what is found                                      what is done
-#   the group is not behind (any more)                 nothing
-#   partitions have no leader or lack replicas         nothing here: runbook under_replicated_partitions
-#   nobody is in the group, and its hosts' service     it is started, one host at a time
-#     is down
-#   nobody is in the group, and the service runs       nothing: they cannot join; their owner is told
-#   the group rebalances for more than five minutes    nothing: each restart would begin another rebalance
-#   the group catches up by itself                     watched until it has
-#   it reads, and does not catch up                    nothing: it needs more consumers, or fewer records
-#   it does not get further at all                     its owner is asked, and its consumers are restarted, one at a time
+# Findings and actions:
+# - The group is not lagging: no action.
+# - Partitions are offline or under-replicated: escalate to the runbook under_replicated_partitions.
+# - The group is empty and its service is down: start the service, one host at a time.
+# - The group is empty and its service is running: escalate, because the consumers cannot join.
+# - The group rebalances for more than five minutes: escalate, because a restart would cause another rebalance.
+# - The lag is shrinking: wait until the group has caught up.
+# - The group consumes but the lag is not shrinking: escalate, because it needs more consumers or fewer records.
+# - The group makes no progress: ask its owner for approval, then restart the consumers one at a time.
 #
-# Offsets are never moved: what is skipped is lost for the group, and nobody but its owner can say that it may be.
+# The runbook never moves offsets, because the group would lose the skipped records.
 runbook: consumer_lag
-title: Find out why a consumer group is behind, and start what is down
+title: Diagnose a lagging consumer group, and start consumers that are down
 severity: warning
 owner: kafka-platform
 
 parameters:
   group: { type: string, description: The consumer group }
-  unit: { type: string, default: consumer.service, description: "The unit of service 'consumer' on those hosts, as systemd calls it" }
-  most: { type: int, default: 100000, description: How many records it may be behind in all }
-  window: { type: duration, default: 2m, description: Between two looks at whether it gets further }
-  catch_up: { type: duration, default: 2h, description: How long it may take until it is no longer behind }
+  unit: { type: string, default: consumer.service, description: The systemd unit of the service 'consumer' }
+  most: { type: int, default: 100000, description: "The highest acceptable total lag, in records" }
+  window: { type: duration, default: 2m, description: The time between two measurements of the lag }
+  catch_up: { type: duration, default: 2h, description: How long the group may take to catch up }
 
-# The configuration says what is so at this site, for all runbooks at once.
+# Site-wide values. The configuration sets them once for all runbooks.
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: Where the brokers keep Kafka's own programs }
-  bootstrap: { type: string, default: "localhost:9092", description: "The listener that these programs ask, as a broker itself reaches it" }
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
   command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
 
 targets:
   brokers: { role: kafka_broker }
-  consumers: { role: consumer }            # the hosts of this group; service 'consumer' is its process there
+  consumers: { role: consumer }            # the hosts of this group, which run the service 'consumer'
 
 autonomy: approve
 deadline: 4h
@@ -52,9 +50,9 @@ properties:
   - possible: { ends: succeeded }
 
 steps:
-  # ── Is it the cluster? A consumer that is restarted because its partition has no leader is a consumer more that is away. ──
+  # ── Check the cluster first: restarting a consumer does not help if its partition has no leader ──
   - id: look_at_brokers
-    title: Do all brokers serve, and has every partition its leader?
+    title: Check that all brokers are serving and every partition has a leader
     probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
     timeout: 10s
   - id: cluster_or_consumers
@@ -68,9 +66,9 @@ steps:
   - id: is_the_cluster_well
     set: { asked: "brokers.slice(0, 1)" }
 
-  # ── How far behind, and who is in the group? ──
+  # ── Measure the lag and read the group's state ──
   - id: lag
-    title: Is it behind?
+    title: Measure the lag
     probe:
       targets: asked
       ssh:
@@ -78,14 +76,14 @@ steps:
           - sh
           - -c
           - &lag |
-            # The lag of all partitions that the group has ever committed to; a '-' is a partition without a commit. It may be $5 at most,
-            # or less than that by $6.
+            # Sums the lag of all partitions with a committed offset ('-' means none). The sum plus $6 must not exceed
+            # $5.
             table=$("$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --group "$4") || exit 2
             printf '%s\n' "$table" | awk -v most="$5" -v less="${6:-0}" '
               $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "LAG") column = i; next }
               column && $column ~ /^[0-9]+$/ { rows++; sum += $column }
               END { if (rows == 0) exit 3; printf "%.0f\n", sum; exit sum + less > most }'
-          - lag-within                     # exit 0: at most so many · 1: more, and stdout says how many · else: cannot tell
+          - lag-within                     # exit 0: within the limit; 1: above it, and stdout has the lag; other: unknown
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
           - ${{ settings.command_config }}
@@ -102,7 +100,7 @@ steps:
       - if_unknown: cannot_tell
 
   - id: who_is_in_it
-    title: Is anybody in the group, and is it settled?
+    title: Check that the group has members and is stable
     probe:
       targets: asked
       ssh:
@@ -118,7 +116,7 @@ steps:
               *Rebalance* | *Assigning* | *Reconciling*) exit 4 ;;
               *) exit 2 ;;
             esac
-          - group-state                    # exit 0: settled · 1: nobody is in it · 4: it rebalances · else: cannot tell
+          - group-state                    # exit 0: stable; 1: empty; 4: rebalancing; other: unknown
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
           - ${{ settings.command_config }}
@@ -135,9 +133,9 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
 
-  # ── It rebalances: most of the time that is over in a minute. ──
+  # ── The group is rebalancing, which usually takes less than a minute ──
   - id: settles
-    title: Does the group settle?
+    title: Wait until the group is stable
     wait:
       targets: asked
       ssh:
@@ -156,12 +154,13 @@ steps:
     timeout: 5m
     if_failed: never_settles
 
-  # ── Somebody is in it: does it get further? The same question, with one record less than before as the most it may be behind now: a
-  # group that stands still, and to whose topics nobody writes, is as far behind as it was. ──
+  # ── The group has members: check its progress ──
+  #
+  # The lag must shrink by at least one record. A stuck group on an idle topic keeps the same lag.
   - id: let_it_work
     pause: parameters.window
   - id: lag_again
-    title: Is it less behind than before?
+    title: Check whether the lag is shrinking
     probe:
       targets: asked
       ssh:
@@ -169,7 +168,7 @@ steps:
           - sh
           - -c
           - *lag
-          - lag-shrinks                    # exit 0: less than before · 1: as much or more · else: cannot tell
+          - lag-shrinks                    # exit 0: less than before; 1: the same or more; other: unknown
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
           - ${{ settings.command_config }}
@@ -190,12 +189,13 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        Group ${{ parameters.group }} was ${{ steps.lag.results.map(r, r.stdout.trim()) }} records behind, and is
-        ${{ steps.lag_again.results.map(r, r.stdout.trim()) }} behind now: it catches up by itself, and is watched.
+        The lag of group ${{ parameters.group }} fell from ${{ steps.lag.results.map(r, r.stdout.trim()) }} to
+        ${{ steps.lag_again.results.map(r, r.stdout.trim()) }} records. The group is catching up on its own, and the run
+        keeps monitoring it.
     next: catches_up
 
   - id: does_it_read
-    title: Does it commit anything?
+    title: Check whether the group commits offsets
     probe:
       targets: asked
       ssh:
@@ -203,7 +203,7 @@ steps:
           - sh
           - -c
           - |
-            # The sum of what is committed, twice: does it move?
+            # Compare the sum of the committed offsets at two points in time.
             committed() {
               "$1/kafka-consumer-groups.sh" --bootstrap-server "$2" ${3:+--command-config "$3"} --describe --group "$4" | awk '
                 $1 == "GROUP" { for (i = 1; i <= NF; i++) if ($i == "CURRENT-OFFSET") column = i; next }
@@ -213,9 +213,9 @@ steps:
             before=$(committed "$@") || exit 2
             sleep 30
             after=$(committed "$@") || exit 2
-            echo "$before records committed, and $after half a minute later"
+            echo "$before records committed, and $after after 30 seconds"
             [ "$before" != "$after" ]
-          - commits-move                   # exit 0: they do · 1: they do not · else: cannot tell
+          - commits-move                   # exit 0: the offsets move; 1: they do not; other: unknown
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
           - ${{ settings.command_config }}
@@ -230,7 +230,7 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
 
-  # ── It is stuck: its owner knows whether what it has begun may be begun anew. ──
+  # ── The group is stuck: only its owner knows whether records can safely be processed again ──
   - id: any_hosts
     choose:
       - when: size(consumers) == 0
@@ -241,9 +241,10 @@ steps:
     title: Restart the consumers of the group?
     approve:
       message: |
-        Group ${{ parameters.group }} is ${{ steps.lag_again.results.map(r, r.stdout.trim()) }} records behind, and commits nothing:
-        ${{ steps.does_it_read.results.map(r, r.stdout) }} Restart its consumers, one host at a time? What they read and did not
-        commit they read again. If it is one record that they cannot digest, a restart does not help.
+        Group ${{ parameters.group }} is ${{ steps.lag_again.results.map(r, r.stdout.trim()) }} records behind and is not committing offsets:
+        ${{ steps.does_it_read.results.map(r, r.stdout) }}
+        Restart its consumers, one host at a time? They will read uncommitted records again.
+        A restart does not help if they are stuck on a record that they cannot process.
       from: [role:sre, role:kafka_owner]
       needed: 1
       timeout: 30m
@@ -263,7 +264,7 @@ steps:
     if_failed: hand_over
     next: catches_up
 
-  # ── Nobody is in it ──
+  # ── The group is empty ──
   - id: service_of_consumers
     choose:
       - when: size(consumers) == 0
@@ -271,7 +272,7 @@ steps:
       - otherwise: do_they_run
       - if_unknown: cannot_tell
   - id: do_they_run
-    title: Is the service down on its hosts?
+    title: Check whether the consumer service is running
     probe: { targets: consumers, ssh: { command: [systemctl, is-active, "${{ parameters.unit }}"] } }
     timeout: 10s
   - id: down_or_shut_out
@@ -286,7 +287,7 @@ steps:
     for_each:
       as: idle
       in: steps.do_they_run.results.filter(r, r.exit_status == 3).map(r, r.target)
-      pause: 30s                           # each one that joins begins a rebalance
+      pause: 30s                           # each consumer that joins causes a rebalance
       stop_after_failures: 1
     steps:
       - id: start_consumer
@@ -304,9 +305,9 @@ steps:
         timeout: 2m
     if_failed: hand_over
 
-  # ── The end of it is that it is no longer behind, not that a process runs. ──
+  # ── Success means that the lag is gone, not only that a process is running ──
   - id: catches_up
-    title: It is no longer behind
+    title: Wait until the group has caught up
     wait:
       targets: asked
       ssh:
@@ -336,54 +337,56 @@ steps:
       channels: [oncall]
       severity: warning
       message: >-
-        Group ${{ parameters.group }} was left alone: brokers of ${{ cluster.name }} are down, or partitions lack replicas. Runbook
-        under_replicated_partitions comes first.
+        No action taken on group ${{ parameters.group }}: brokers of ${{ cluster.name }} are down, or partitions are
+        under-replicated. Run the runbook under_replicated_partitions first.
   - id: stop_for_cluster
-    finish: { outcome: escalated, message: the cluster is not well }
+    finish: { outcome: escalated, message: the cluster is unhealthy }
 
   - id: never_settles
     notify:
       channels: [oncall]
       severity: warning
       message: >-
-        Group ${{ parameters.group }} rebalances without end: its members take longer between two polls than 'max.poll.interval.ms' allows,
-        or come and go. Nothing was restarted, since that begins another rebalance. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
+        Group ${{ parameters.group }} keeps rebalancing. Its members may exceed 'max.poll.interval.ms' between polls, or
+        keep joining and leaving. Nothing was restarted, because that would cause another rebalance.
+        ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
   - id: stop_unsettled
-    finish: { outcome: escalated, message: the group rebalances without end }
+    finish: { outcome: escalated, message: the group keeps rebalancing }
 
   - id: too_slow
     notify:
       channels: [oncall]
       severity: warning
       message: >-
-        Group ${{ parameters.group }} reads and does not catch up: it was ${{ steps.lag.results.map(r, r.stdout.trim()) }} records
-        behind and is ${{ steps.lag_again.results.map(r, r.stdout.trim()) }} behind now. It needs more members (at most one for each
-        partition), faster ones, or fewer records.
+        Group ${{ parameters.group }} is consuming but not catching up: its lag went from
+        ${{ steps.lag.results.map(r, r.stdout.trim()) }} to ${{ steps.lag_again.results.map(r, r.stdout.trim()) }}
+        records. It needs more members (at most one per partition), faster members, or fewer records.
   - id: stop_too_slow
-    finish: { outcome: escalated, message: the group does not read faster than records come }
+    finish: { outcome: escalated, message: the group consumes no faster than records arrive }
 
   - id: shut_out
     notify:
       channels: [oncall]
       severity: warning
       message: >-
-        Nobody is in group ${{ parameters.group }} although its service runs on ${{ consumers }}: it cannot join. Look at its log: expired
-        credentials, a missing right on the group, another group's name.
+        Group ${{ parameters.group }} has no members, although its service is running on ${{ consumers }}. Check the
+        service's log for expired credentials, a missing group permission or a wrong group name.
   - id: stop_shut_out
-    finish: { outcome: escalated, message: the service runs and is not in its group }
+    finish: { outcome: escalated, message: the service is running but has not joined its group }
 
   - id: not_ours
     notify:
       channels: [oncall]
       severity: warning
       message: >-
-        Group ${{ parameters.group }} is ${{ steps.lag.results.map(r, r.stdout.trim()) }} records behind, and no host of it is in the
-        configuration (role 'consumer'): its owner has to look. ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
+        Group ${{ parameters.group }} is ${{ steps.lag.results.map(r, r.stdout.trim()) }} records behind, but the
+        configuration has no host with the role 'consumer'. Ask the group's owner to investigate.
+        ${{ steps.who_is_in_it.results.map(r, r.stdout) }}
   - id: stop_not_ours
-    finish: { outcome: escalated, message: the group's hosts are not ours }
+    finish: { outcome: escalated, message: the group's hosts are not in the configuration }
 
   - id: cannot_tell
-    notify: { channels: [oncall], severity: warning, message: "Nothing was done about group ${{ parameters.group }}: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: warning, message: "No action taken on group ${{ parameters.group }}, because a check gave no clear result: ${{ run.reason }}" }
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -393,7 +396,7 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: the group is not behind }
+    finish: { outcome: not_needed, message: the group is not lagging }
 
 on_failure:
   - id: tell_failure

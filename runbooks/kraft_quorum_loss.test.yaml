@@ -17,8 +17,8 @@ given:
   start: { at: 30s }
 
 cases:
-  # ── Have they no leader, and why? ──
-  - case: a minute without a majority starts it
+  # ── Detecting the loss ──
+  - case: the trigger fires after a minute without a majority
     start: on_trigger
     expect: { outcome: succeeded, path: [look, is_it_lost, look_at_disks, ..., done] }
 
@@ -31,7 +31,7 @@ cases:
         timeline: [{ at: 25s, start: controller1 }]
     expect: { outcome: not_needed, path: [look, is_it_lost, not_needed], commands: [], notices: [] }
 
-  - case: what nobody saw is not a loss
+  - case: no action is taken on an unknown state
     timeline: [{ at: 25s, start: [controller1, controller2] }]
     table:
       - row: a majority cannot be reached
@@ -44,7 +44,7 @@ cases:
       outcome: escalated
       path: [look, is_it_lost, cannot_tell, stop_unseen]
       commands: []
-      notices: [{ to: oncall, severity: critical, says: what nobody saw is not a loss }]
+      notices: [{ to: oncall, severity: critical, says: the state of some controllers is unknown }]
 
   - case: controllers that all run without a leader are not touched
     timeline: [{ at: 22s, start: [controller1, controller2] }, { at: 28s, isolate: [controller1, controller2, controller3] }]
@@ -62,8 +62,8 @@ cases:
     cluster: { nodes: { controller1: { roles: mirror }, controller2: { roles: mirror }, controller3: { roles: mirror } } }
     expect: { outcome: failed, path: [look, tell_failure], commands: [] }
 
-  # ── What is on their disks? ──
-  - case: those that are down are started, the newest log first
+  # ── The disks ──
+  - case: the down controllers are started, newest log first
     seeds: 4
     durations: { command: { min: 200ms, max: 5s } }
     expect:
@@ -86,17 +86,17 @@ cases:
       outcome: escalated
       path: [..., look_at_disks, can_it_be_started, logs_are_lost, stop_at_lost_logs]
       commands: []
-      notices: [{ severity: critical, says: format nothing }]
+      notices: [{ severity: critical, says: Do not restart brokers or format disks }]
 
-  - case: what is on their disks cannot be told
+  - case: the state of the disks is unknown
     table:
-      - row: two say so
+      - row: two give no clear result
         answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, exit_status: 2 }]
-      - row: two do not answer
+      - row: two do not respond
         answers: [{ ssh: metadata-log, on: [controller1, controller2], from: 1s, silent: true }]
     expect: { outcome: escalated, path: [..., look_at_disks, can_it_be_started, cannot_tell, stop_unseen], commands: [] }
 
-  # ── The approval, and what it rested on ──
+  # ── The approval ──
   - case: without an approval nothing is started
     table:
       - row: denied
@@ -106,29 +106,29 @@ cases:
         expect: { ends_after: 15m }
     expect: { outcome: escalated, path: [..., may_i_start, hand_over, give_up], commands: [] }
 
-  - case: what was approved must still be so
+  - case: the checks are repeated after the approval
     table:
       - row: they came back
         timeline: [{ at: 1m, start: controller1 }]
         expect:
           outcome: not_needed
           path: [..., look_again, still_lost, came_back, nothing_to_do]
-          notices: [{ severity: warning, says: nothing was done }]
-      - row: one cannot be seen any more
+          notices: [{ severity: warning, says: No action taken }]
+      - row: one becomes unreachable
         timeline: [{ at: 1m, cut: controller1 }]
         expect: { outcome: escalated, path: [..., look_again, still_lost, cannot_tell, stop_unseen] }
-      - row: one came back, and the majority is still away
+      - row: one came back, and the majority is still down
         timeline: [{ at: 25s, kill: controller3 }, { at: 1m, start: controller1 }]
         expect: { outcome: escalated, path: [..., look_again, still_lost, hand_over, give_up] }
     expect: { commands: [] }
 
-  # ── Commands that do not do what they should ──
-  - case: a command that does not do what it should ends it
+  # ── Failing commands ──
+  - case: a command that fails or hangs escalates
     table:
-      - row: the copy fails
+      - row: the backup fails
         commands: [{ on: controller2, step: copy_logs, fails: always }]
         expect: { path: [..., copy_logs, hand_over, give_up] }
-      - row: the copy hangs
+      - row: the backup hangs
         commands: [{ on: controller2, step: copy_logs, hangs: always }]
         expect: { path: [..., copy_logs, hand_over, give_up] }
       - row: a start fails
@@ -137,24 +137,24 @@ cases:
       - row: a start hangs
         commands: [{ on: controller2, do: start, hangs: always }]
         expect: { path: [..., start_controllers, start_controller, hand_over, give_up] }
-      - row: what was started does not answer
+      - row: a started controller does not respond
         timeline: [{ at: 2m33s, kill: controller2 }]
         expect: { path: [..., start_controllers, start_controller, it_answers, hand_over, give_up] }
     expect:
       outcome: escalated
-      notices: [..., { to: oncall, severity: critical, says: Restart no broker }]
+      notices: [..., { to: oncall, severity: critical, says: Do not restart any broker }]
 
-  - case: a leader that does not come, or does not hold, is not announced
+  - case: success is not reported without a stable leader
     table:
-      - row: it does not come
+      - row: no leader is elected
         timeline: [{ at: 2m45s, kill: [controller2, controller3] }]
         expect: { path: [..., they_have_a_leader, hand_over, give_up] }
-      - row: it does not hold
+      - row: the leader is lost again
         timeline: [{ at: 4m, kill: [controller2, controller3] }]
         expect: { path: [..., they_have_a_leader, settle, it_holds, hand_over, give_up] }
     expect: { outcome: escalated }
 
-  - case: brokers that fell are told of, and left alone
+  - case: failed brokers are reported but not touched
     table:
       - row: one is down
         timeline: [{ at: 1m, kill: kafka2 }]
@@ -163,4 +163,4 @@ cases:
     expect: { outcome: succeeded, path: [..., look_at_brokers, announce, done] }
 
 cannot_be_walked:
-  - { step: start_controllers, on: skipped, because: a majority that has its log and a majority that is down have a controller in common }
+  - { step: start_controllers, on: skipped, because: a majority with logs and a majority that is down always overlap }

@@ -1,30 +1,29 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# The controllers of a KRaft cluster have no leader. Brokers serve on with what they know: producing and fetching go on. But nothing can be
-# elected, no replica leaves or joins the ones in sync, and a broker that is restarted now stays out. So the first rule is: no broker is
-# touched, whatever it says.
+# Restores a leader among the controllers of a KRaft cluster. Without one, brokers keep serving with their last
+# metadata, but no partition leader can be elected, in-sync replica sets cannot change, and a restarted broker cannot
+# rejoin. The runbook therefore never touches a running broker.
 #
-# A controller that is down and has its metadata log is started, and that is all there is to do. A controller without its log is not: two
-# empty ones elect one of themselves, and the cluster has forgotten every topic. Kafka refuses to start on a folder that was never
-# formatted, and this runbook leaves that guard where it is: it never formats.
+# A controller that is down is started only if it has its metadata log. Two empty controllers would elect one of
+# themselves, and the cluster would lose every topic. Kafka refuses to start on an unformatted directory, and this
+# runbook never formats one. A combined node (broker and controller in one process) is started like any other
+# controller.
 #
-# A combined node (broker and controller in one process) that is down is started like any other controller.
-#
-#   what is found                                             what is done
-#   the controllers have a leader                             nothing
-#   a majority of them runs, and they have no leader          nothing: it is the network between them, their disks or certificates
-#   enough are down with their log to make a majority         copies of all logs, then they are started, the newest log first
-#   a majority has lost its log                               copies of what is left, and a person: there is no tool for this
-#   a controller that nobody reaches                          is not counted: it may be serving its brokers
+# Findings and actions:
+# - The controllers have a leader: no action.
+# - A majority is running without a leader: escalate. The cause is their network, disks or certificates.
+# - Enough controllers have their log to form a majority: back up all logs, then start them, newest log first.
+# - A majority has lost its log: escalate, because Kafka has no tool for this case.
+# - A controller is unreachable: it does not count as down, because it may still be serving brokers.
 runbook: kraft_quorum_loss
-title: Give KRaft controllers a leader again, from the logs that they have
+title: Restore the KRaft controller quorum from the existing metadata logs
 severity: critical
 owner: kafka-platform
 
 parameters:
-  metadata_folder: { type: string, default: /var/lib/kafka, description: "The folder of 'metadata.log.dir' on the controllers" }
-  backup_folder: { type: string, default: /var/backups/selfheal, description: Where each controller keeps the copy of its log }
-  settle_time: { type: duration, default: 2m, description: How long the new leader must hold }
+  metadata_folder: { type: string, default: /var/lib/kafka, description: The controllers' metadata.log.dir }
+  backup_folder: { type: string, default: /var/backups/selfheal, description: The directory in which each controller keeps the backup of its log }
+  settle_time: { type: duration, default: 2m, description: How long the new leader must remain stable }
 
 targets:
   controllers: { role: kraft_controller }
@@ -50,23 +49,23 @@ properties:
 
 steps:
   - id: look
-    title: Who runs, and who leads?
+    title: Check which controllers are running and which one leads
     probe: { targets: controllers, kafka: { ask: [quorum] } }
     timeout: 10s
   - id: is_it_lost
-    title: Has the quorum a leader?
+    title: Check whether the quorum has a leader
     choose:
-      # So many are down that nobody can lead, whatever the others believe.
+      # Too many controllers are down for a majority, whatever the others report.
       - when: size(steps.look.results.filter(r, !r.answered)) > size(controllers) - quorum(controllers)
         next: look_at_disks
       - when: steps.look.results.exists(r, r.serving && r.quorum_leader >= 0)
         next: not_needed
       - otherwise: running_without_leader
-      - if_unknown: cannot_tell            # what nobody saw is not a loss
+      - if_unknown: cannot_tell            # unknown does not mean down
 
-  # ── What do they have? Over SSH, since a controller that is down answers no questions. ──
+  # ── Inspect the disks over SSH, because a stopped controller cannot be queried ──
   - id: look_at_disks
-    title: Who has its metadata log?
+    title: Check which controllers have their metadata log
     probe:
       targets: controllers
       ssh:
@@ -78,10 +77,10 @@ steps:
             [ -f meta.properties ] || { echo "it was never formatted"; exit 1; }
             newest=$(ls __cluster_metadata-0 2>/dev/null | grep '^[0-9]*\.log$' | sort | tail -n 1)
             [ -n "$newest" ] || { echo "it has no metadata log"; exit 1; }
-            # The epoch of the last vote, then the segment that is being written and its size: who has the most, has the most.
+            # Print the epoch, the active segment and its size, padded so that the newest log sorts last.
             epoch=$(sed -n 's/.*"leaderEpoch" *: *\([0-9]*\).*/\1/p' __cluster_metadata-0/quorum-state 2>/dev/null)
             printf 'epoch %010d segment %s size %014d\n' "${epoch:-0}" "${newest%.log}" "$(wc -c <"__cluster_metadata-0/$newest")"
-          - metadata-log                   # exit 0: it is there, and stdout can be compared · 1: it is not · else: cannot tell
+          - metadata-log                   # exit 0: the log exists, and stdout is sortable; 1: no log; other: unknown
           - ${{ parameters.metadata_folder }}
     timeout: 20s
   - id: can_it_be_started
@@ -94,7 +93,7 @@ steps:
       - if_unknown: cannot_tell
   - id: who_is_started
     set:
-      # By the text that 'metadata-log' prints: the latest epoch, then the longest log.
+      # Sort by the output of 'metadata-log': highest epoch first, then longest log.
       order: >-
         steps.look_at_disks.results.filter(r, r.answered && r.exit_status == 0
         && steps.look.results.exists(l, l.target == r.target && !l.answered))
@@ -106,8 +105,8 @@ steps:
     approve:
       message: |
         The controllers of ${{ cluster.name }} have no leader; ${{ steps.look.results.filter(r, !r.answered).map(r, r.target) }} are down.
-        Copy the metadata logs and start ${{ order }}, one at a time in this order? No running broker is touched, nothing is formatted.
-        What each has: ${{ steps.look_at_disks.results.map(r, r.target.name + ': ' + r.stdout.trim()) }}
+        Back up the metadata logs and start ${{ order }}, one at a time in this order? No running broker is touched, and nothing is formatted.
+        Metadata logs: ${{ steps.look_at_disks.results.map(r, r.target.name + ': ' + r.stdout.trim()) }}
       from: [role:sre]
       needed: 1
       timeout: 15m
@@ -115,7 +114,7 @@ steps:
       channels: [oncall]
     if_failed: hand_over
   - id: look_again
-    title: Is it still as it was when it was approved?
+    title: Check that nothing changed during the approval
     probe: { targets: controllers, kafka: { ask: [quorum] } }
     timeout: 10s
   - id: still_lost
@@ -130,7 +129,7 @@ steps:
       - if_unknown: cannot_tell
 
   - id: copy_logs
-    title: Copy the log of every controller that has one
+    title: Back up the log of every controller that has one
     run:
       targets: holders
       script: |
@@ -138,9 +137,9 @@ steps:
         umask 077
         folder="$BACKUP/$NODE-$RUN"
         mkdir -p "$BACKUP"
-        # A controller without a leader replaces quorum-state at every election round, and tar fails on a directory that changes while
-        # it is read. So tar gets the log's files by name, and quorum-state is copied separately.
-        # A copy that was begun and not finished is begun again; a finished one is kept.
+        # A controller without a leader replaces quorum-state at every election round, and tar fails on a directory that
+        # changes while it is read. So tar gets the log's files by name, and quorum-state is copied separately. An
+        # unfinished backup starts over; a finished one is kept.
         if [ ! -e "$folder/complete" ]; then
           rm -rf "$folder"
           mkdir "$folder"
@@ -174,7 +173,7 @@ steps:
     if_failed: hand_over
 
   - id: start_controllers
-    title: Start those that are down, the newest log first
+    title: Start the controllers that are down, newest log first
     for_each:
       as: node
       in: order
@@ -190,11 +189,11 @@ steps:
     if_failed: hand_over
 
   - id: they_have_a_leader
-    title: One leads, and a majority has caught up with it
+    title: Wait for a leader with a majority in sync
     wait:
       targets: controllers
       kafka: { ask: [quorum] }
-      # Only who leads knows who follows.
+      # Only the leader reports which voters are in sync.
       until: results.exists(r, r.serving && r.quorum_leader >= 0 && r.synced_voters >= quorum(controllers))
       every: 2s
       consecutive: 5
@@ -203,7 +202,7 @@ steps:
   - id: settle
     pause: parameters.settle_time
   - id: it_holds
-    title: There is still one that leads
+    title: Check that there is still a leader
     wait:
       targets: controllers
       kafka: { ask: [quorum] }
@@ -212,7 +211,8 @@ steps:
       consecutive: 3
     timeout: 5m
     if_failed: hand_over
-  # Brokers that fell meanwhile could not come back without a leader. They are seen here, and left to the runbook that is made for them.
+  # Brokers that failed in the meantime could not rejoin without a leader. Report them, and leave them to other
+  # runbooks.
   - id: look_at_brokers
     probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
     timeout: 10s
@@ -223,9 +223,9 @@ steps:
       severity: info
       message: >-
         The controllers of ${{ cluster.name }} have a leader again after ${{ run.elapsed }}. Still down:
-        ${{ steps.it_holds.results.filter(r, !r.answered).map(r, r.target) }}. Brokers that are not well (runbook
-        under_replicated_partitions for one, cascade_failure for several):
-        ${{ steps.look_at_brokers.results.filter(r, !r.serving || r.under_replicated > 0).map(r, r.target) }}
+        ${{ steps.it_holds.results.filter(r, !r.answered).map(r, r.target) }}. Unhealthy brokers (use runbook
+        under_replicated_partitions for one, cascade_failure for several): ${{ steps.look_at_brokers.results.filter(r,
+        !r.serving || r.under_replicated > 0).map(r, r.target) }}
   - id: done
     finish: { outcome: succeeded }
 
@@ -236,9 +236,10 @@ steps:
       severity: critical
       message: >-
         A majority of the controllers of ${{ cluster.name }} has lost its metadata log:
-        ${{ steps.look_at_disks.results.map(r, r.target.name + ': ' + r.stdout.trim()) }} Nothing was started: empty controllers would elect
-        one of themselves, and the cluster would forget its topics. Restart no broker, format nothing, copy every __cluster_metadata-0 that
-        is left, and get help: there is no supported way back from here.
+        ${{ steps.look_at_disks.results.map(r, r.target.name + ': ' + r.stdout.trim()) }}. Nothing was started, because
+        empty controllers would elect one of themselves and the cluster would lose its topics. Do not restart brokers or
+        format disks. Back up every remaining __cluster_metadata-0 and get expert help: Kafka has no supported recovery
+        for this case.
   - id: stop_at_lost_logs
     finish: { outcome: escalated, message: a majority of metadata logs is lost }
 
@@ -247,26 +248,27 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        No action taken on the controllers of ${{ cluster.name }}: ${{ steps.look.results.filter(r, r.answered).map(r, r.target) }} run
-        and have no leader, so starting or restarting them would not help. Check the network between them, their certificates and their
-        disks. Restart no broker meanwhile: it would stay down.
+        No action taken on the controllers of ${{ cluster.name }}:
+        ${{ steps.look.results.filter(r, r.answered).map(r, r.target) }} are running but have no leader, so starting or
+        restarting them would not help. Check the network between them, their certificates and their disks. Do not
+        restart any broker: it would stay down.
   - id: stop_without_leader
-    finish: { outcome: escalated, message: a majority of the controllers runs without a leader }
+    finish: { outcome: escalated, message: a majority of the controllers is running without a leader }
 
   - id: came_back
-    notify: { channels: [oncall], severity: warning, message: "The controllers of ${{ cluster.name }} have a leader again; nothing was done." }
+    notify: { channels: [oncall], severity: warning, message: "The controllers of ${{ cluster.name }} have a leader again. No action taken." }
   - id: nothing_to_do
-    finish: { outcome: not_needed, message: they came back by themselves }
+    finish: { outcome: not_needed, message: the controllers recovered on their own }
 
   - id: cannot_tell
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        Nothing was done to the controllers of ${{ cluster.name }}: what nobody saw is not a loss. ${{ run.reason }}
-        ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }} If a majority of them runs and has
-        no leader, starting or restarting them helps nothing: look at the network between them, at certificates and disks. Restart no
-        broker meanwhile: it would stay out.
+        No action taken on the controllers of ${{ cluster.name }}: the state of some controllers is unknown:
+        ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}. Check the network
+        between them, their certificates and their disks. Do not restart any broker: it would stay down. Details:
+        ${{ run.reason }}
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -274,7 +276,9 @@ steps:
     notify:
       channels: [oncall]
       severity: critical
-      message: "Stopped at ${{ run.step }}: ${{ run.reason }}. Restart no broker of ${{ cluster.name }} while its controllers have no leader."
+      message: >-
+        Stopped at ${{ run.step }}: ${{ run.reason }}. Do not restart any broker of ${{ cluster.name }} while its
+        controllers have no leader.
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 

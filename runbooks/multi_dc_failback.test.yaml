@@ -15,7 +15,7 @@ given:
       witness2: { roles: witness, datacenter: us-central-1 }
       control1: { roles: failover_control, datacenter: us-central-1 }
   answers:
-    # To the simulator all brokers are one cluster; here they are two, and both are well.
+    # The simulator treats all brokers as one cluster. These answers describe two healthy clusters.
     - { kafka: { under_replicated: 0, offline: 0 } }
     - { ssh: can-reach }
     - { ssh: [is-fenced, us-east-1] }
@@ -40,8 +40,8 @@ given:
   until: 48h
 
 cases:
-  # ── Is it ready? ──
-  - case: an old primary that takes writes is not copied over
+  # ── Readiness ──
+  - case: an old primary that accepts writes is not overwritten
     answers: [{ ssh: [is-fenced, us-east-1], from: 1s, exit_status: 1 }]
     expect:
       outcome: escalated
@@ -49,17 +49,17 @@ cases:
       commands: []
       notices: [{ severity: critical, says: Nothing was copied }]
 
-  - case: what is not ready waits
+  - case: the failback does not start until the primary is ready
     table:
       - row: a witness does not reach it
         answers: [{ ssh: can-reach, on: witness2, from: 1s, exit_status: 1 }]
-      - row: a broker of it is down
+      - row: one of its brokers is down
         timeline: [{ at: 1s, kill: kafka2 }]
       - row: a client is connected to it
         answers: [{ ssh: has-no-clients, from: 1s, exit_status: 1 }]
-      - row: whether it is fenced cannot be told
+      - row: the state of its fence is unknown
         answers: [{ ssh: [is-fenced, us-east-1], from: 1s, silent: true }]
-      - row: a broker of it cannot be seen
+      - row: one of its brokers is unreachable
         timeline: [{ at: 1s, cut: kafka2 }]
     expect:
       outcome: escalated
@@ -71,7 +71,7 @@ cases:
     cluster: { nodes: { witness2: { roles: mirror } } }
     expect: { outcome: failed, path: [witnesses_look, tell_failure], commands: [] }
 
-  - case: two hosts that could both hold the lock
+  - case: there are two control hosts
     cluster: { nodes: { control2: { roles: failover_control } } }
     expect: { outcome: failed, path: [witnesses_look, look_at_both, is_it_fenced, tell_failure], commands: [] }
 
@@ -79,26 +79,26 @@ cases:
     cluster: { brokers: 0 }
     expect: { outcome: failed, path: [witnesses_look, look_at_both, tell_failure], commands: [] }
 
-  # ── What was never mirrored ──
-  - case: whether it holds records of its own cannot be told
+  # ── Unmirrored records ──
+  - case: the check for unmirrored records gives no result
     table:
-      - row: the program cannot tell
+      - row: the program gives no clear result
         answers: [{ ssh: only-here, from: 1s, exit_status: 2 }]
-      - row: nobody says anything
+      - row: the probe times out
         answers: [{ ssh: only-here, from: 1s, silent: true }]
     expect: { outcome: escalated, path: [..., what_is_only_there, anything_to_give_up, not_ready, stop_not_ready], commands: [] }
 
-  - case: records of its own are given up by whoever may
+  - case: overwriting unmirrored records needs the CTO's approval
     answers:
       - { ssh: only-here, from: 1s, exit_status: 1, stdout: about 18000 records of 3 topics }
       - { ssh: only-here, from: 1h6m }
     table:
-      - row: the CTO agrees
+      - row: the CTO approves
         expect: { outcome: succeeded, path: [..., may_they_go, may_we_begin, begin, ..., still_fenced, reconcile, copy_back, ..., done] }
-      - row: the CTO does not agree
+      - row: the CTO denies
         people: { grace: { answer: deny } }
         expect: { outcome: escalated, path: [..., may_they_go, declined, stop_declined], commands: [] }
-      - row: the CTO sleeps
+      - row: the CTO does not answer
         people: { grace: { answer: never } }
         expect: { outcome: escalated, path: [..., may_they_go, declined, stop_declined], commands: [] }
       - row: exporting them fails
@@ -109,7 +109,7 @@ cases:
         answers: [{ ssh: only-here, from: 1h6m, exit_status: 1 }]
         expect: { outcome: escalated, path: [..., reconcile, hand_over, give_up] }
 
-  # ── The whole way ──
+  # ── The complete failback ──
   - case: a repaired datacenter becomes the primary again
     expect:
       outcome: succeeded
@@ -138,7 +138,7 @@ cases:
         - control1: /opt/failover/lock release rehearsal
       ends_within: 1h
 
-  # ── People ──
+  # ── Approvals ──
   - case: without two approvals nothing begins
     table:
       - row: denied
@@ -148,54 +148,54 @@ cases:
         expect: { ends_after: 2h }
     expect: { outcome: escalated, path: [..., may_we_begin, declined, stop_declined], commands: [] }
 
-  - case: producers do not stand still without two approvals
+  - case: producers are not paused without two approvals
     table:
       - row: denied
         people: { mary: { roles: on_call, answer: deny, after: { min: 1m, max: 9m } } }
-        seed: 11                           # too late for the first question, in time for the second
+        seed: 11                           # too late for the first approval, in time for the second
       - row: nobody answers
         people: { edsger: { after: { min: 1h, max: 20h } } }
-        seed: 42                           # in time for the first question, too late for the second
+        seed: 42                           # in time for the first approval, too late for the second
     expect:
       outcome: escalated
       path: [..., everything_is_copied, may_producers_stop, hand_over, give_up]
       commands: [..., { mirror2: start mirror_back }]
 
-  # ── Before producers stand still: nothing has changed for anybody ──
-  - case: what is not as it was when it was approved is handed over
+  # ── Before producers are paused: clients are not affected ──
+  - case: a change after the approval escalates
     table:
-      - row: the old primary took a write meanwhile
+      - row: the old primary accepted a write in the meantime
         answers: [{ ssh: [is-fenced, us-east-1], from: 4m, exit_status: 1 }]
         expect: { path: [..., still_fenced, both_may_write, stop_unfenced] }
-      - row: copying back does not end
+      - row: copying back does not finish
         answers: [{ ssh: [caught-up, us-east-1], from: 1s, exit_status: 1 }]
         expect: { path: [..., everything_is_copied, hand_over, give_up] }
-      - row: a broker fell while people were asked
+      - row: a broker failed during the approval
         timeline: [{ at: 10m, kill: kafka4 }]
         expect: { path: [..., may_producers_stop, look_once_more, copied_once_more, still_ready, hand_over, give_up] }
-      - row: a broker cannot be seen any more
+      - row: a broker becomes unreachable
         timeline: [{ at: 10m, cut: kafka4 }]
         expect: { path: [..., look_once_more, copied_once_more, still_ready, hand_over, give_up] }
     expect: { outcome: escalated }
 
-  # ── While producers stand still, until the first write: the way back is open ──
-  - case: it goes back to where producers were
+  # ── While producers are paused: a rollback is still possible ──
+  - case: the failback is rolled back
     table:
-      - row: a write is still taken
+      - row: the secondary still accepts a write
         answers: [{ ssh: [is-fenced, us-west-2], from: 13m15s, exit_status: 1 }]
         expect: { path: [..., stop_producers, writers_are_refused, go_back, went_back, stop_as_before] }
       - row: the last records do not arrive
         answers: [{ ssh: [caught-up, us-east-1], from: 13m20s, exit_status: 1 }]
         expect: { path: [..., nothing_is_missing, go_back, went_back, stop_as_before] }
-      - row: a broker of the primary falls at the last moment
+      - row: a broker of the primary fails at the last moment
         timeline: [{ at: 13m30s, kill: kafka2 }]
         expect: { path: [..., stop_copying_back, promote_primary, go_back, went_back, stop_as_before] }
     expect:
       outcome: escalated
       commands: [..., { control1: /opt/failover/unfence us-west-2 }]
-      notices: [..., { severity: critical, says: Producers go on in us-west-2 }]
+      notices: [..., { severity: critical, says: Producers are writing to us-west-2 }]
 
-  - case: the way back is blocked, too
+  - case: the rollback does not work either
     answers: [{ ssh: [caught-up, us-east-1], from: 13m20s, exit_status: 1 }]
     table:
       - row: it fails
@@ -206,10 +206,10 @@ cases:
     expect:
       outcome: escalated
       path: [..., go_back, stuck_between, stop_half_way]
-      notices: [..., { severity: critical, says: let only one side take writes }]
+      notices: [..., { severity: critical, says: let only one side accept writes }]
 
-  # ── Commands that do not do what they should ──
-  - case: a command that does not do what it should ends it
+  # ── Failing commands ──
+  - case: a command that fails or hangs escalates
     table:
       - row: the lock fails
         commands: [{ on: control1, step: take_lock, fails: always }]
@@ -218,10 +218,10 @@ cases:
         commands: [{ on: control1, step: take_lock, hangs: always }]
         answers: [{ ssh: [lock, held], from: 1s, exit_status: 1 }]
         expect: { path: [..., take_lock, hand_over, give_up] }
-      - row: holding the automation fails
+      - row: suspending the automation fails
         commands: [{ on: control1, step: hold_automation, fails: always }]
         expect: { path: [..., hold_automation, hand_over, give_up] }
-      - row: holding the automation hangs
+      - row: suspending the automation hangs
         commands: [{ on: control1, step: hold_automation, hangs: always }]
         expect: { path: [..., hold_automation, hand_over, give_up] }
       - row: copying back fails
@@ -237,10 +237,10 @@ cases:
         commands: [{ on: control1, step: stop_producers, hangs: always }]
         answers: [{ ssh: [is-fenced, us-west-2], from: 1s, exit_status: 1 }]
         expect: { path: [..., stop_producers, go_back, went_back, stop_as_before] }
-      - row: stopping the copies fails
+      - row: stopping the mirror fails
         commands: [{ on: mirror2, step: stop_copying_back, fails: always }]
         expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
-      - row: stopping the copies hangs
+      - row: stopping the mirror hangs
         commands: [{ on: mirror2, step: stop_copying_back, hangs: always }]
         answers: [{ ssh: mirroring-stopped, from: 1s, exit_status: 1 }]
         expect: { path: [..., stop_copying_back, go_back, went_back, stop_as_before] }
@@ -251,17 +251,17 @@ cases:
         commands: [{ on: control1, step: promote_primary, hangs: always }]
         answers: [{ ssh: is-promoted, from: 1s, exit_status: 1 }]
         expect: { path: [..., promote_primary, stuck_between, stop_half_way] }
-      - row: the offsets fails
+      - row: applying the offsets fails
         commands: [{ on: control1, step: apply_offsets, fails: always }]
         expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
-      - row: the offsets hangs
+      - row: applying the offsets hangs
         commands: [{ on: control1, step: apply_offsets, hangs: always }]
         answers: [{ ssh: [offsets, applied], from: 1s, exit_status: 1 }]
         expect: { path: [..., apply_offsets, stuck_between, stop_half_way] }
-      - row: letting writers in fails
+      - row: unfencing the primary fails
         commands: [{ on: control1, step: unfence_primary, fails: always }]
         expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
-      - row: letting writers in hangs
+      - row: unfencing the primary hangs
         commands: [{ on: control1, step: unfence_primary, hangs: always }]
         answers: [{ ssh: [takes-writes, us-east-1], from: 1s, exit_status: 1 }]
         expect: { path: [..., unfence_primary, stuck_between, stop_half_way] }
@@ -283,10 +283,10 @@ cases:
       - row: mirroring again hangs
         commands: [{ on: mirror1, step: mirror_forward, hangs: always }]
         expect: { path: [..., mirror_forward, stuck_between, stop_half_way] }
-      - row: the record fails
+      - row: recording the result fails
         commands: [{ on: control1, step: record, fails: always }]
         expect: { path: [..., record, stuck_between, stop_half_way] }
-      - row: the record hangs
+      - row: recording the result hangs
         commands: [{ on: control1, step: record, hangs: always }]
         expect: { path: [..., record, stuck_between, stop_half_way] }
       - row: resuming the automation fails
@@ -303,19 +303,19 @@ cases:
         expect: { path: [..., release_lock, still_held, stop_at_the_end] }
     expect: { outcome: escalated, notices: [..., { to: oncall, severity: critical }] }
 
-  - case: what must be proved and is not ends it
+  - case: a failed validation escalates
     table:
-      - row: a broker of the primary does not bear the first share
+      - row: a broker of the primary fails under the first stage of consumers
         timeline: [{ at: 13m34s500ms, kill: kafka2 }]
         expect: { path: [..., switch_share, primary_bears_it, stuck_between, stop_half_way] }
-      - row: no record comes through
+      - row: the test record does not arrive
         answers: [{ ssh: canary, from: 1s, exit_status: 1 }]
         expect: { path: [..., canary, stuck_between, stop_half_way] }
-      - row: the secondary does not follow
+      - row: the secondary does not catch up
         answers: [{ ssh: [caught-up, us-west-2], from: 1s, exit_status: 1 }]
         expect: { path: [..., secondary_follows, stuck_between, stop_half_way] }
     expect: { outcome: escalated }
 
 cannot_be_walked:
-  - { step: look_once_more, on: refused, because: look_at_both has looked at the same brokers before }
-  - { step: switch_consumers, on: skipped, because: its list is written out in the runbook }
+  - { step: look_once_more, on: refused, because: look_at_both has already probed the same brokers }
+  - { step: switch_consumers, on: skipped, because: its list is a constant }

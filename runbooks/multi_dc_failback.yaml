@@ -1,36 +1,38 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# The old primary is repaired, and is to be the primary again. Failing back is a planned change and never automatic: nothing is lost by
-# waiting, and everything that a failover does in a hurry can be done in peace here, with all records copied before anybody moves.
+# Makes the repaired datacenter the primary again. A failback is a planned change and never automatic. Waiting loses
+# nothing, so all records are copied before any client moves.
 #
-# Three things go wrong in failbacks. The repaired cluster holds records that were never mirrored, and their offsets belong to others by
-# now: it is copied over only when somebody has said what becomes of them. Both sides take writes for a moment: so the secondary is proved
-# to refuse them before the primary takes the first. And the last records are cut off: so producers stand still, for minutes that
-# people agree to, until nothing is left to copy.
+# The runbook guards against three risks:
+# - The repaired cluster holds records that were never mirrored, and their offsets now belong to other records. They are
+#   exported and overwritten only with approval.
+# - Both sides accept writes for a moment. The secondary must be verified to refuse writes before the primary accepts
+#   any.
+# - The last records are cut off. Producers are paused, with approval, until nothing is left to copy.
 #
-#   the programs under 'site_folder' on the control host, besides those of multi_dc_failover:
+# It needs these programs in 'site_folder' on the control host, in addition to those of multi_dc_failover:
+# - only-here DC: exits 0 if the other side has all of DC's records, or 1 with a list of the missing ones.
+# - reconcile DC: exports those records, then prepares DC's topics to be overwritten.
+# - has-no-clients DC: exits 0 if only the mirror is connected to DC.
+# - caught-up DC: exits 0 if all records have arrived in DC, or 1 with the amount that is missing.
+# - unfence DC: lets clients connect and write to DC again.
+# - takes-writes DC: exits 0 if a test write to DC succeeds.
+# - resume-automation: undoes hold-automation.
 #
-#   only-here DC           exit 0: DC holds no record that the other side has not · 1: it does, and stdout says which · else: cannot tell
-#   reconcile DC           exports those records, then makes DC's topics ready to be copied over
-#   has-no-clients DC      exit 0: nobody but the mirror is connected to DC
-#   caught-up DC           exit 0: everything has arrived in DC · 1: not yet, and stdout says how much is missing · else: cannot tell
-#   unfence DC             lets clients and writers back to DC
-#   takes-writes DC        exit 0: a write to DC was tried and taken
-#   resume-automation      ends what hold-automation did
-#
-# and services 'mirror_back' (secondary to primary) and 'mirror_maker' (primary to secondary) on the mirrors.
+# For only-here and caught-up, any other exit status means unknown. The mirror hosts need the services 'mirror_back'
+# (secondary to primary) and 'mirror_maker' (primary to secondary).
 runbook: multi_dc_failback
-title: Make the repaired primary datacenter the primary again
+title: Fail back to the repaired primary datacenter
 severity: warning
 owner: kafka-platform
 
 parameters:
-  primary: { type: string, default: us-east-1, description: "The repaired datacenter, which is to take over" }
-  secondary: { type: string, default: us-west-2, description: The datacenter that serves now }
-  site_folder: { type: string, default: /opt/failover, description: "Where the site's own programs are, on the control host and the witnesses" }
+  primary: { type: string, default: us-east-1, description: The repaired datacenter that takes over }
+  secondary: { type: string, default: us-west-2, description: The datacenter that is serving now }
+  site_folder: { type: string, default: /opt/failover, description: The directory of the site's failover programs on the control host and the witnesses }
   copy_time: { type: duration, default: 12h, description: How long copying back may take }
-  drain_time: { type: duration, default: 10m, description: How long producers may stand still at most while the last records are copied }
-  share_pause: { type: duration, default: 10m, description: How long the new arrangement is watched before other automation goes on }
+  drain_time: { type: duration, default: 10m, description: The longest time that producers may be paused while the last records are copied }
+  share_pause: { type: duration, default: 10m, description: How long to monitor the result before other automation resumes }
 
 targets:
   primary_brokers: { role: kafka_broker, datacenter: "${{ parameters.primary }}" }
@@ -40,7 +42,7 @@ targets:
   witnesses: { role: witness }
   control: { role: failover_control }
 
-autonomy: observe                          # a person begins it, in daylight
+autonomy: observe                          # an operator starts it at a planned time
 deadline: 47h
 locks: [cluster]
 
@@ -59,24 +61,24 @@ properties:
   - possible: { ends: succeeded }
 
 steps:
-  # ── 1. Is it repaired, seen from several places, and is it still the side that takes no writes? ──
+  # ── 1. Check from several places that the primary is repaired and still fenced ──
   - id: witnesses_look
-    title: Do the witnesses reach the primary?
+    title: Check whether the witnesses reach the primary
     probe:
       targets: witnesses
       expect_targets: 2..9
       ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
     timeout: 30s
   - id: look_at_both
-    title: Is every broker of both sides well?
+    title: Check that all brokers on both sides are healthy
     probe: { targets: primary_brokers + secondary_brokers, kafka: { ask: [metadata, replication] } }
     timeout: 30s
   - id: is_it_fenced
-    title: Does the primary still refuse writes?
+    title: Check that the primary still refuses writes
     probe: { targets: control, expect_targets: 1, ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] } }
     timeout: 1m
   - id: has_it_clients
-    title: Is nobody connected to it?
+    title: Check that no client is connected to the primary
     probe: { targets: control, ssh: { command: ["${{ parameters.site_folder }}/has-no-clients", "${{ parameters.primary }}"] } }
     timeout: 1m
   - id: is_it_ready
@@ -91,9 +93,9 @@ steps:
       - otherwise: not_ready
       - if_unknown: not_ready
 
-  # ── 2. What was never mirrored: exported, and given up by somebody who may. ──
+  # ── 2. Ask for approval to export and overwrite records that were never mirrored ──
   - id: what_is_only_there
-    title: Which records does the primary hold that nobody else has?
+    title: List the records that exist only in the primary
     probe: { targets: control, ssh: { command: ["${{ parameters.site_folder }}/only-here", "${{ parameters.primary }}"] } }
     timeout: 10m
   - id: anything_to_give_up
@@ -105,12 +107,12 @@ steps:
       - otherwise: not_ready
       - if_unknown: not_ready
   - id: may_they_go
-    title: Export the records that only the repaired side has, and copy over them?
+    title: Export and overwrite the records that exist only in the primary?
     approve:
       message: |
         ${{ parameters.primary }} holds records that were written before the failover and never mirrored:
         ${{ steps.what_is_only_there.results.map(r, r.stdout.trim()) }}
-        Their offsets belong to other records by now. Export them to files, and copy over them?
+        Their offsets now belong to other records. Export them to files and overwrite them?
       from: [role:cto]
       needed: 1
       timeout: 12h
@@ -119,11 +121,11 @@ steps:
     if_failed: declined
 
   - id: may_we_begin
-    title: Begin to copy back?
+    title: Start copying back?
     approve:
       message: |
-        ${{ parameters.primary }} is repaired: witnesses reach it, all brokers of both sides are well, nobody is connected to it.
-        Copy everything from ${{ parameters.secondary }} back to it? Clients notice nothing of that; before they are moved you are asked again.
+        ${{ parameters.primary }} is repaired: the witnesses reach it, all brokers on both sides are healthy, and no client is connected to it.
+        Copy everything from ${{ parameters.secondary }} back to it? This does not affect clients. You will be asked again before they are moved.
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 2h
@@ -134,9 +136,11 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "Failback from ${{ parameters.secondary }} to ${{ parameters.primary }} begins with copying back. Clients stay where they are."
+      message: >-
+        The failback from ${{ parameters.secondary }} to ${{ parameters.primary }} has started copying records. Clients
+        are not being moved yet.
 
-  # ── 3. Lock, quiet, reconcile, copy back. ──
+  # ── 3. Take the lock, suspend automation, reconcile and copy back ──
   - id: take_lock
     run: { targets: control, command: ["${{ parameters.site_folder }}/lock", take, "${{ run.id }}"], effect: changes }
     timeout: 1m
@@ -149,11 +153,11 @@ steps:
       targets: control
       command: ["${{ parameters.site_folder }}/hold-automation"]
       effect: changes
-      repeat: safe                         # holding what is held is nothing
+      repeat: safe                         # suspending twice is harmless
     timeout: 2m
     if_failed: hand_over
   - id: still_fenced
-    title: Nobody has unfenced it while people were asked
+    title: Check that the primary stayed fenced during the approval
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] }
@@ -163,7 +167,7 @@ steps:
     timeout: 2m
     if_failed: both_may_write
   - id: reconcile
-    title: Export what only the primary has, and make its topics ready
+    title: Export the records that exist only in the primary, and prepare its topics
     when: steps.may_they_go.succeeded
     run: { targets: control, command: ["${{ parameters.site_folder }}/reconcile", "${{ parameters.primary }}"], effect: moves_data }
     timeout: 2h
@@ -173,12 +177,12 @@ steps:
       every: 30s
     if_failed: hand_over
   - id: copy_back
-    title: Start to copy from the secondary to the primary
+    title: Start copying from the secondary to the primary
     run: { targets: back_mirrors, service: mirror_back, do: start }
     timeout: 2m
     if_failed: hand_over
   - id: everything_is_copied
-    title: All but what is being written is there
+    title: Wait until the copy has caught up
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/caught-up", "${{ parameters.primary }}"] }
@@ -188,26 +192,26 @@ steps:
     timeout: parameters.copy_time
     if_failed: hand_over
 
-  # ── 4. The window: producers stand still for minutes, so people say when. ──
+  # ── 4. Producers will be paused for some minutes, so approvers choose the time ──
   - id: may_producers_stop
-    title: Stop the producers now, for some minutes?
+    title: Pause the producers now for some minutes?
     approve:
       message: |
-        Everything is copied to ${{ parameters.primary }}. For the last records producers must stand still, for at most
-        ${{ parameters.drain_time }}; then consumers and producers move. Is now the quiet hour for that?
+        Everything has been copied to ${{ parameters.primary }}. To copy the last records, producers must be paused for up to ${{ parameters.drain_time }}.
+        Consumers and producers then move to the primary. Pause the producers now?
       from: [role:on_call, role:eng_vp]
       needed: 2
       timeout: 12h
       on_timeout: refused
       channels: [oncall]
     if_failed: hand_over
-  # The answer may have taken hours: what it rested on must hold now.
+  # The approval can take hours, so repeat the checks.
   - id: look_once_more
-    title: Is every broker of both sides still well?
+    title: Check that all brokers on both sides are still healthy
     probe: { targets: primary_brokers + secondary_brokers, kafka: { ask: [metadata, replication] } }
     timeout: 30s
   - id: copied_once_more
-    title: Is it still caught up?
+    title: Check that the copy is still caught up
     probe: { targets: control, ssh: { command: ["${{ parameters.site_folder }}/caught-up", "${{ parameters.primary }}"] } }
     timeout: 1m
   - id: still_ready
@@ -219,7 +223,7 @@ steps:
       - otherwise: hand_over
       - if_unknown: hand_over
 
-  # ── 5. The write stop: the secondary is fenced for writers, and that is proved. From here on every failure goes back. ──
+  # ── 5. Fence the secondary and verify it. A failure in this phase unfences it again. ──
   - id: stop_producers
     title: Fence the secondary
     run: { targets: control, command: ["${{ parameters.site_folder }}/fence", "${{ parameters.secondary }}"], effect: fences }
@@ -230,7 +234,7 @@ steps:
       every: 5s
     if_failed: go_back
   - id: writers_are_refused
-    title: Three writes in a row must be refused
+    title: Check that three writes in a row are refused
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.secondary }}"] }
@@ -240,7 +244,7 @@ steps:
     timeout: 2m
     if_failed: go_back
   - id: nothing_is_missing
-    title: The last record has arrived
+    title: Wait for the last record
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/caught-up", "${{ parameters.primary }}"] }
@@ -250,7 +254,7 @@ steps:
     timeout: parameters.drain_time
     if_failed: go_back
   - id: stop_copying_back
-    title: Stop the mirror, or what is written next is copied in a circle
+    title: Stop the mirror, so that new records are not copied in a loop
     run: { targets: back_mirrors, service: mirror_back, do: stop, batch: { size: 1, max_failures: 0 } }
     timeout: 2m
     verify:
@@ -258,7 +262,7 @@ steps:
       expect: result.exit_status == 0
     if_failed: go_back
 
-  # ── 6. The primary becomes the primary. Until it takes the first write, the way back is open. ──
+  # ── 6. Promote the primary. A rollback is possible until it accepts its first write. ──
   - id: promote_primary
     run: { targets: control, command: ["${{ parameters.site_folder }}/promote", "${{ parameters.primary }}"], effect: promotes }
     require: primary_brokers.all(n, n.serving)
@@ -267,7 +271,7 @@ steps:
       ssh: { command: ["${{ parameters.site_folder }}/is-promoted", "${{ parameters.primary }}"] }
       expect: result.exit_status == 0
       every: 5s
-    if_refused: go_back                    # nothing was promoted: a broker of the primary fell at the last moment
+    if_refused: go_back                    # nothing was promoted: a broker of the primary failed at the last moment
     if_failed: stuck_between
   - id: apply_offsets
     run: { targets: control, command: ["${{ parameters.site_folder }}/offsets", apply, "${{ parameters.primary }}"], effect: moves_data }
@@ -286,7 +290,7 @@ steps:
       every: 5s
     if_failed: stuck_between
 
-  # ── 7. Clients: consumers first, in shares, while producers stand still no longer than they must. ──
+  # ── 7. Move the consumers in stages, then the producers ──
   - id: switch_consumers
     for_each: { as: share, in: "[10, 100]", stop_after_failures: 1 }
     steps:
@@ -310,7 +314,7 @@ steps:
     timeout: 5m
     if_failed: stuck_between
   - id: canary
-    title: A record is written and read in the primary, three times in a row
+    title: Write and read a test record in the primary, three times in a row
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/canary", "${{ parameters.primary }}"] }
@@ -320,13 +324,13 @@ steps:
     timeout: 10m
     if_failed: stuck_between
 
-  # ── 8. The old arrangement: the secondary follows again, and stays fenced for everybody else. ──
+  # ── 8. Mirror to the secondary again. It stays fenced for clients. ──
   - id: mirror_forward
     run: { targets: mirrors, service: mirror_maker, do: start }
     timeout: 2m
     if_failed: stuck_between
   - id: secondary_follows
-    title: What is written in the primary arrives in the secondary
+    title: Check that new records reach the secondary
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/caught-up", "${{ parameters.secondary }}"] }
@@ -342,7 +346,7 @@ steps:
       targets: control
       command: ["${{ parameters.site_folder }}/record", "${{ parameters.primary }}", "${{ run.id }}"]
       effect: changes
-      repeat: safe                         # it records which side serves, for this run
+      repeat: safe                         # recording the active side twice is harmless
     timeout: 2m
     if_failed: stuck_between
   - id: resume_automation
@@ -350,7 +354,7 @@ steps:
       targets: control
       command: ["${{ parameters.site_folder }}/resume-automation"]
       effect: changes
-      repeat: safe                         # resuming what runs is nothing
+      repeat: safe                         # resuming twice is harmless
     timeout: 2m
     if_failed: still_held
   - id: release_lock
@@ -358,21 +362,24 @@ steps:
       targets: control
       command: ["${{ parameters.site_folder }}/lock", release, "${{ run.id }}"]
       effect: changes
-      repeat: safe                         # releasing twice is releasing
+      repeat: safe                         # releasing twice is harmless
     timeout: 1m
     if_failed: still_held
   - id: announce
     notify:
       channels: [oncall]
       severity: info
-      message: "${{ parameters.primary }} is the primary again after ${{ run.elapsed }}; ${{ parameters.secondary }} follows it."
+      message: >-
+        ${{ parameters.primary }} is the primary again after ${{ run.elapsed }}, and is being mirrored to
+        ${{ parameters.secondary }}.
   - id: done
     finish: { outcome: succeeded }
 
-  # ── Ways out ──
-  # Nothing was written to the primary yet: the secondary goes on as before, and that it does is proved.
+  # ── Escalations and other endings ──
+  #
+  # Nothing was written to the primary yet, so unfence the secondary and verify that it accepts writes.
   - id: go_back
-    title: Let producers go on in the secondary
+    title: Let producers write to the secondary again
     run: { targets: control, command: ["${{ parameters.site_folder }}/unfence", "${{ parameters.secondary }}"], effect: changes }
     timeout: 5m
     retry: { attempts: 3, backoff: fixed, initial: 10s }
@@ -386,18 +393,20 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback was broken off: ${{ run.reason }}. Producers go on in ${{ parameters.secondary }}, nothing was written to
-        ${{ parameters.primary }}. The lock is kept, and other automation is held, until somebody has looked.
+        The failback was rolled back: ${{ run.reason }}. Producers are writing to ${{ parameters.secondary }} again, and
+        nothing was written to ${{ parameters.primary }}. The lock is still held and other automation is still
+        suspended; release both after you have found the cause.
   - id: stop_as_before
-    finish: { outcome: escalated, message: broken off; the secondary serves as before }
+    finish: { outcome: escalated, message: rolled back; the secondary is serving as before }
 
   - id: stuck_between
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback stopped half way, at ${{ run.step }}: ${{ run.reason }}. Producers may stand still: go on by hand from this step, do not
-        begin again, and let only one side take writes. The lock is kept.
+        The failback stopped halfway, at ${{ run.step }}: ${{ run.reason }}. Producers may be unable to write. Continue
+        manually from this step, do not start the runbook again, and let only one side accept writes. The lock is still
+        held.
   - id: stop_half_way
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -406,7 +415,7 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.primary }} is the primary again, and ${{ run.step }} failed: ${{ run.reason }}. By hand:
+        ${{ parameters.primary }} is the primary again, but ${{ run.step }} failed: ${{ run.reason }}. To finish, run
         ${{ parameters.site_folder }}/resume-automation, then ${{ parameters.site_folder }}/lock release ${{ run.id }}
   - id: stop_at_the_end
     finish: { outcome: escalated, message: "${{ run.reason }}" }
@@ -416,19 +425,20 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.primary }} is not proved to refuse writes although ${{ parameters.secondary }} serves: fence it first. Whatever was
-        written there meanwhile has to be found. Nothing was copied. If the lock was taken it is kept, and other automation is held.
+        ${{ parameters.primary }} may be accepting writes while ${{ parameters.secondary }} is serving. Fence it first,
+        then find any records that were written to it. Nothing was copied. If the lock was taken, it is still held and
+        other automation is still suspended.
   - id: stop_unfenced
-    finish: { outcome: escalated, message: the old primary may take writes }
+    finish: { outcome: escalated, message: the old primary may be accepting writes }
 
   - id: not_ready
     notify:
       channels: [oncall]
       severity: warning
       message: >-
-        No failback: ${{ parameters.primary }} is not reached by every witness, a broker is not well, clients are connected to it, or
-        nobody can tell. ${{ run.reason }}
-        ${{ steps.look_at_both.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
+        No failback: ${{ parameters.primary }} is not ready. A witness cannot reach it, a broker is unhealthy, clients
+        are connected to it, or a check gave no clear result. ${{ run.reason }} ${{ steps.look_at_both.results.filter(r,
+        r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
   - id: stop_not_ready
     finish: { outcome: escalated, message: the primary is not ready }
 
@@ -442,9 +452,10 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failback stopped at ${{ run.step }}: ${{ run.reason }}. Clients are where they were, in ${{ parameters.secondary }}.
-        What was begun goes on until somebody ends it: copying back (service mirror_back), holding other automation
-        (${{ parameters.site_folder }}/resume-automation), the lock (${{ parameters.site_folder }}/lock release ${{ run.id }}).
+        The failback stopped at ${{ run.step }}: ${{ run.reason }}. Clients are still in ${{ parameters.secondary }}. If
+        these were started, end them manually: copying back (stop the service mirror_back), the suspension of other
+        automation (${{ parameters.site_folder }}/resume-automation) and the lock (${{ parameters.site_folder }}/lock
+        release ${{ run.id }}).
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 

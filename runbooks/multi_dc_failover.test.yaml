@@ -33,13 +33,13 @@ given:
   start: { at: 1m }
 
 cases:
-  # ── Is it isolated? ──
-  - case: silence of a minute starts it
+  # ── Detecting the isolation ──
+  - case: the trigger fires after a minute without a response
     start: on_trigger
     monitors: { every: 10s, timeout: 5s }
     expect: { outcome: succeeded, path: [witnesses_look, ..., done, how_far_did_it_come, over] }
 
-  - case: our own broken link is no reason
+  - case: a failure of our own link causes no failover
     answers: [{ ssh: can-reach, on: witness1, from: 30s, exit_status: 0 }]
     expect:
       outcome: not_needed
@@ -47,11 +47,11 @@ cases:
       commands: []
       notices: []
 
-  - case: a witness that cannot tell is no witness
+  - case: every witness must give a clear result
     table:
-      - row: it says so
+      - row: a witness reports an error
         answers: [{ ssh: can-reach, on: witness1, from: 30s, exit_status: 3 }]
-      - row: it says nothing
+      - row: a witness times out
         answers: [{ ssh: can-reach, on: witness1, from: 30s, silent: true }]
     expect:
       outcome: escalated
@@ -70,32 +70,32 @@ cases:
       commands: []
       ends_within: 5m
 
-  - case: after five minutes each witness says it once more
+  - case: every witness must confirm after five minutes
     table:
-      - row: one of them fell silent
+      - row: one of them times out
         answers: [{ ssh: can-reach, on: witness1, from: 3m, silent: true }]
-      - row: one of them cannot tell any more
+      - row: one of them reports an error
         answers: [{ ssh: can-reach, on: witness1, from: 3m, exit_status: 3 }]
     expect: { outcome: escalated, path: [..., watch, confirm, is_it_confirmed, cannot_tell, stop_unseen, how_far_did_it_come, over], commands: [] }
 
-  # ── Is the secondary fit? ──
-  - case: a secondary that is not whole does not take over
+  # ── The health of the secondary ──
+  - case: an unhealthy secondary does not take over
     table:
-      - row: partitions lack replicas
+      - row: partitions are under-replicated
         answers: [{ kafka: { under_replicated: 4, offline: 0, lag_seconds: 12 }, on: [kafka3, kafka4] }]
-      - row: a broker of it cannot be seen
+      - row: one of its brokers is unreachable
         timeline: [{ at: 3m, cut: kafka4 }]
     expect:
       outcome: escalated
       path: [..., assess_loss, assess_secondary, is_the_secondary_fit, unfit, stop_unfit, ..., tell_as_before, over]
       commands: &held [{ control1: /opt/failover/hold-automation }, { control1: /opt/failover/resume-automation }]
 
-  - case: two hosts that could both hold the lock
+  - case: there are two control hosts
     cluster: { nodes: { control2: { roles: failover_control } } }
     expect: { outcome: escalated, path: [..., hold_automation, hand_over, give_up, how_far_did_it_come, over], commands: [] }
 
-  # ── The decision matrix ──
-  - case: everything is mirrored, and whoever is on call agrees
+  # ── Choosing the approver ──
+  - case: everything is mirrored, and the on-call engineer approves
     expect:
       outcome: succeeded
       path:
@@ -123,21 +123,21 @@ cases:
     table:
       - row: the CTO agrees
         expect: { outcome: succeeded, path: [..., decide, ask_cto, look_again, ..., done, how_far_did_it_come, over] }
-      - row: the CTO does not agree
+      - row: the CTO denies
         people: { grace: { answer: deny } }
         expect: { outcome: escalated, path: [..., ask_cto, declined, stop_declined, ..., tell_as_before, over], commands: *held }
       - row: the CTO sleeps
         people: { grace: { answer: never } }
         expect: { outcome: escalated, path: [..., ask_cto, declined, stop_declined, ..., tell_as_before, over], commands: *held }
 
-  - case: a mirror that shows no lag is not a mirror without lag
+  - case: an unknown mirror lag counts as data loss
     answers: [{ kafka: { under_replicated: 0, offline: 0 }, on: [kafka3, kafka4] }]
     expect: { outcome: succeeded, path: [..., decide, ask_cto, look_again, ..., done, how_far_did_it_come, over] }
 
   - case: consumers are more than an hour behind
     answers: [{ kafka: { under_replicated: 0, offline: 0, lag_seconds: 5400 }, on: [kafka3, kafka4] }]
     table:
-      - row: they are moved in three shares
+      - row: they are moved in three stages
         expect:
           outcome: succeeded
           path:
@@ -145,19 +145,19 @@ cases:
              switch_share, watch_share, secondary_bears_it, switch_share, watch_share, secondary_bears_it,
              switch_share, watch_share, secondary_bears_it, switch_producers, ..., done, how_far_did_it_come, over]
           ends_after: 29m
-      - row: the head of engineering does not agree
+      - row: the head of engineering denies
         people: { edsger: { answer: deny } }
         expect: { outcome: escalated, path: [..., ask_eng_vp, declined, stop_declined, ..., tell_as_before, over], commands: *held }
-      - row: the head of engineering sleeps
+      - row: the head of engineering does not answer
         people: { edsger: { answer: never } }
         expect: { outcome: escalated, path: [..., ask_eng_vp, declined, stop_declined, ..., tell_as_before, over], commands: *held }
-      - row: the secondary does not bear the first share
+      - row: the secondary fails under the first stage
         timeline: [{ at: 15m, kill: kafka4 }]
         expect:
           outcome: escalated
           path: [..., switch_consumers, switch_share, watch_share, secondary_bears_it, stuck_between, how_far_did_it_come, tell_half_way]
 
-  - case: whoever is on call does not agree
+  - case: the on-call engineer does not approve
     table:
       - row: denied
         people: { ada: { answer: deny } }
@@ -165,21 +165,21 @@ cases:
         people: { ada: { answer: never } }
     expect: { outcome: escalated, path: [..., decide, ask_on_call, declined, stop_declined, ..., tell_as_before, over], commands: *held }
 
-  - case: what was agreed to must still be so
+  - case: the checks are repeated after the approval
     table:
-      - row: it is back
+      - row: the primary is back
         answers: [{ ssh: can-reach, from: 8m, exit_status: 0 }]
         expect: { outcome: not_needed, path: [..., look_again, still_isolated, tell_return, it_came_back, ..., tell_as_before, over] }
-      - row: a witness fell silent
+      - row: a witness times out
         answers: [{ ssh: can-reach, on: witness2, from: 8m, silent: true }]
         expect: { outcome: escalated, path: [..., look_again, still_isolated, cannot_tell, stop_unseen, ..., tell_as_before, over] }
-      - row: a witness cannot tell any more
+      - row: a witness reports an error
         answers: [{ ssh: can-reach, on: witness2, from: 8m, exit_status: 3 }]
         expect: { outcome: escalated, path: [..., look_again, still_isolated, cannot_tell, stop_unseen, ..., tell_as_before, over] }
     expect: { commands: *held }
 
-  # ── Commands that do not do what they should ──
-  - case: a command that does not do what it should ends it
+  # ── Failing commands ──
+  - case: a command that fails or hangs escalates
     table:
       - row: the lock fails
         commands: [{ on: control1, step: take_lock, fails: always }]
@@ -189,10 +189,10 @@ cases:
         commands: [{ on: control1, step: take_lock, hangs: always }]
         expect:
           path: [..., take_lock, hand_over, give_up, how_far_did_it_come, what_is_left, tell_what_is_left, over_with_something_left]
-      - row: holding the automation fails
+      - row: suspending the automation fails
         commands: [{ on: control1, step: hold_automation, fails: always }]
         expect: { path: [..., hold_automation, hand_over, give_up, ..., tell_as_before, over] }
-      - row: holding the automation hangs
+      - row: suspending the automation hangs
         commands: [{ on: control1, step: hold_automation, hangs: always }]
         expect: { path: [..., hold_automation, hand_over, give_up, ..., tell_as_before, over] }
       - row: the fence fails
@@ -207,10 +207,10 @@ cases:
       - row: the promotion hangs
         commands: [{ on: control1, step: promote_secondary, hangs: always }]
         expect: { path: [..., promote_secondary, stuck_between, how_far_did_it_come, tell_half_way] }
-      - row: the offsets fails
+      - row: applying the offsets fails
         commands: [{ on: control1, step: apply_offsets, fails: always }]
         expect: { path: [..., apply_offsets, stuck_between, how_far_did_it_come, tell_half_way] }
-      - row: the offsets hangs
+      - row: applying the offsets hangs
         commands: [{ on: control1, step: apply_offsets, hangs: always }]
         expect: { path: [..., apply_offsets, stuck_between, how_far_did_it_come, tell_half_way] }
       - row: switching producers fails
@@ -219,10 +219,10 @@ cases:
       - row: switching producers hangs
         commands: [{ on: control1, step: switch_producers, hangs: always }]
         expect: { path: [..., switch_producers, stuck_between, how_far_did_it_come, tell_half_way] }
-      - row: the record fails
+      - row: recording the result fails
         commands: [{ on: control1, step: record, fails: always }]
         expect: { path: [..., record, stuck_between, how_far_did_it_come, tell_half_way] }
-      - row: the record hangs
+      - row: recording the result hangs
         commands: [{ on: control1, step: record, hangs: always }]
         expect: { path: [..., record, stuck_between, how_far_did_it_come, tell_half_way] }
       - row: releasing the lock fails
@@ -245,32 +245,32 @@ cases:
         expect: { path: [..., switch_consumers, switch_share, stuck_between, how_far_did_it_come, tell_half_way] }
     expect: { outcome: escalated, notices: [..., { to: oncall, severity: critical }, ...] }
 
-  - case: what becomes of a command nobody can tell
+  - case: a command is in doubt
     table:
-      - row: of the lock
+      - row: taking the lock
         commands: [{ on: control1, step: take_lock, doubtful: always }]
         answers: [{ ssh: [lock, held], from: 1s, silent: true }]
         expect: { path: [..., take_lock, hand_over, give_up, ..., tell_what_is_left, over_with_something_left] }
-      - row: of the fence
+      - row: fencing
         commands: [{ on: control1, step: fence_primary, doubtful: always }]
         answers: [{ ssh: is-fenced, from: 1s, silent: true }]
         expect: { path: [..., fence_primary, not_fenced, stop_unfenced, ..., tell_as_before, over] }
-      - row: of the mirror
+      - row: stopping the mirror
         commands: [{ on: mirror1, step: stop_mirroring, doubtful: always }]
         answers: [{ ssh: mirroring-stopped, from: 1s, silent: true }]
         expect: { path: [..., stop_mirroring, hand_over, give_up, ..., tell_as_before, over] }
-      - row: of the promotion
+      - row: promoting
         commands: [{ on: control1, step: promote_secondary, doubtful: always }]
         answers: [{ ssh: is-promoted, from: 1s, silent: true }]
         expect: { path: [..., promote_secondary, stuck_between, how_far_did_it_come, tell_half_way] }
-      - row: of the offsets
+      - row: applying the offsets
         commands: [{ on: control1, step: apply_offsets, doubtful: always }]
         answers: [{ ssh: [offsets, applied], from: 1s, silent: true }]
         expect: { path: [..., apply_offsets, stuck_between, how_far_did_it_come, tell_half_way] }
     expect: { outcome: escalated }
 
-  # ── What is taken back, and what people are told of the rest ──
-  - case: the mirror does not stop, and everything is as it was before
+  # ── Rollback ──
+  - case: the mirror does not stop, and everything is rolled back
     commands: [{ on: mirror1, step: stop_mirroring, fails: always }]
     expect:
       outcome: escalated
@@ -283,17 +283,17 @@ cases:
         - mirror1: start mirror_maker
         - control1: /opt/failover/resume-automation
         - control1: /opt/failover/lock release rehearsal
-      notices: [..., { severity: critical, says: stopped at stop_mirroring }, { severity: warning, says: everything is as it was before }]
+      notices: [..., { severity: critical, says: stopped at stop_mirroring }, { severity: warning, says: everything was rolled back }]
 
-  - case: something cannot be taken back
+  - case: the rollback is incomplete
     commands: [{ on: mirror1, step: stop_mirroring, fails: always }]
     table:
-      - row: letting the primary go fails
+      - row: unfencing the primary fails
         commands: [{ on: control1, step: unfence_primary, fails: always }]
-        expect: { notices: [..., { severity: critical, says: "us-east-1 may be fenced, and then no datacenter takes writes" }] }
-      - row: letting the primary go hangs
+        expect: { notices: [..., { severity: critical, says: "us-east-1 may be fenced, so that no datacenter accepts writes" }] }
+      - row: unfencing the primary hangs
         commands: [{ on: control1, step: unfence_primary, hangs: always }]
-        expect: { notices: [..., { severity: critical, says: "us-east-1 may be fenced, and then no datacenter takes writes" }] }
+        expect: { notices: [..., { severity: critical, says: "us-east-1 may be fenced, so that no datacenter accepts writes" }] }
       - row: starting the mirror fails
         commands: [{ on: mirror1, step: mirror_again, fails: always }]
         expect: { notices: [..., { severity: critical, says: the mirror is stopped }] }
@@ -306,46 +306,46 @@ cases:
       - row: resuming the automation hangs
         commands: [{ on: control1, step: resume_automation, hangs: always }]
         expect: { notices: [..., { severity: critical, says: other automation is suspended }] }
-      - row: giving the lock back fails
+      - row: releasing the lock fails
         commands: [{ on: control1, step: give_lock_back, fails: always }]
         expect: { notices: [..., { severity: critical, says: /opt/failover/lock release rehearsal }] }
-      - row: giving the lock back hangs
+      - row: releasing the lock hangs
         commands: [{ on: control1, step: give_lock_back, hangs: always }]
         expect: { notices: [..., { severity: critical, says: /opt/failover/lock release rehearsal }] }
-      - row: nobody hears whether the primary was let go
+      - row: unfencing the primary is in doubt
         commands: [{ on: control1, step: unfence_primary, doubtful: always }]
-      - row: nobody hears whether the mirror was started
+      - row: starting the mirror is in doubt
         commands: [{ on: mirror1, step: mirror_again, doubtful: always }]
-      - row: nobody hears whether the automation was resumed
+      - row: resuming the automation is in doubt
         commands: [{ on: control1, step: resume_automation, doubtful: always }]
-      - row: nobody hears whether the lock was given back
+      - row: releasing the lock is in doubt
         commands: [{ on: control1, step: give_lock_back, doubtful: always }]
     expect: { outcome: escalated, path: [..., what_is_left, tell_what_is_left, over_with_something_left] }
 
-  - case: half way, people are told how far it came
+  - case: after the promotion, the notification lists the completed steps
     commands: [{ on: control1, step: switch_producers, fails: always }]
     expect:
       outcome: escalated
-      notices: [..., { to: oncall, severity: critical, says: "switch consumers (succeeded), switch producers (failed), canary (not begun)" }]
+      notices: [..., { to: oncall, severity: critical, says: "switch consumers (succeeded), switch producers (failed), canary (not started)" }]
 
-  - case: what must be proved and is not ends it
+  - case: a failed validation escalates
     table:
       - row: the fence does not hold
         answers: [{ ssh: is-fenced, from: 10m13s, exit_status: 1 }]
         expect: { path: [..., fence_primary, fence_holds, not_fenced, stop_unfenced, ..., tell_as_before, over] }
-      - row: no record comes through
+      - row: the test record does not arrive
         answers: [{ ssh: canary, exit_status: 1 }]
         expect: { path: [..., canary, stuck_between, how_far_did_it_come, tell_half_way] }
       - row: the fence is open at the end
         answers: [{ ssh: is-fenced, from: 10m25s, exit_status: 1 }]
         expect:
           path: [..., canary, still_fenced, stuck_between, how_far_did_it_come, tell_half_way]
-          notices: [..., { severity: critical, says: us-east-1 MAY TAKE WRITES }]
-      - row: a broker of the secondary falls before the promotion
+          notices: [..., { severity: critical, says: us-east-1 MAY ALSO ACCEPT WRITES }]
+      - row: a broker of the secondary fails before the promotion
         timeline: [{ at: 10m10s, kill: kafka4 }]
         expect: { path: [..., stop_mirroring, promote_secondary, hand_over, give_up, ..., tell_as_before, over] }
     expect: { outcome: escalated }
 
 cannot_be_walked:
-  - { step: how_far_did_it_come, on: [otherwise, if_unknown], because: how a step came out is always known }
-  - { step: switch_consumers, on: skipped, because: its list is written out in the runbook }
+  - { step: how_far_did_it_come, on: [otherwise, if_unknown], because: the outcome of a step is always known }
+  - { step: switch_consumers, on: skipped, because: its list is a constant }

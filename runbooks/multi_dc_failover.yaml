@@ -1,69 +1,70 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# The primary datacenter cannot be seen any more. Two Kafka clusters, one mirrored into the other; the secondary takes over, if it must.
+# Fails over from an unreachable primary datacenter to the secondary, whose Kafka cluster mirrors the primary's.
 #
-#   what is found                     what is done                                 who agrees
-#   isolated for less than 5 minutes  watched, and told                            nobody has to
-#   isolated for 5 minutes            failover prepared, asked for, then made      on_call
-#     and records would be lost       the same, without those records              cto
-#     and consumers are 1 hour behind the same, with consumers moved in shares     eng_vp
+# Findings and actions:
+# - Isolated for less than 5 minutes: monitor and notify.
+# - Isolated for 5 minutes: fail over, with the approval of the role on_call.
+# - Records would also be lost: fail over without them, with the approval of the role cto.
+# - Consumers are also 1 hour behind: fail over and move them in stages, with the approval of the role eng_vp.
 #
-# Promoting the secondary is itself what loses the records that were not mirrored, and nothing brings them back: a primary that returns within
-# five minutes loses none. So nobody is asked before that, nobody promotes before the old primary is proved to take no writes, and where the
-# loss cannot be measured it counts as one.
+# Promoting the secondary permanently loses the records that were not mirrored, while a primary that returns loses none.
+# The runbook therefore waits five minutes before it asks, and verifies that the old primary refuses writes before it
+# promotes. A loss that cannot be measured counts as a loss.
 #
-# Whatever ends it before the secondary is promoted, a failure, a refusal or a cancel, everything is taken back ('finally'): the primary is let
-# go, the mirror runs, automation goes on. From the promotion on there is no way back, and people are told how far it came.
+# If the run fails, is denied or is cancelled before the promotion, 'finally' rolls everything back: it unfences the
+# primary, starts the mirror and resumes automation. After the promotion there is no rollback, and a notification lists
+# the completed steps.
 #
-# What is particular to a site, its fence, its lock, its way to switch clients, are programs under 'site_folder' on the control host:
+# Site-specific actions are programs in 'site_folder' on the control host:
+# - can-reach DC: exits 0 if DC's brokers accept connections, or 1 if they do not.
+# - would-lose DC: exits 0 if all of DC is mirrored, or 1 with a list of the records that would be lost.
+# - hold-automation: suspends the schedulers, scalers and balancers of both clusters, and shortens DNS TTLs.
+# - resume-automation: undoes hold-automation.
+# - lock take|held|release RUN: manages the failover lock, in a store whose majority is outside both datacenters.
+# - fence DC, unfence DC: blocks or unblocks clients of DC, without needing DC itself.
+# - is-fenced DC: exits 0 if a test write to DC is refused.
+# - mirroring-stopped: exits 0 if this host is not mirroring (runs on the mirror hosts).
+# - promote|is-promoted DC, offsets apply|applied DC, switch consumers|producers DC SHARE, canary DC, record DC RUN
 #
-#   can-reach DC          exit 0: DC's brokers take connections · 1: they do not · anything else: cannot tell
-#   would-lose DC         exit 0: everything of DC is mirrored · 1: records would be lost, and stdout says which · else: cannot tell
-#   hold-automation       suspends schedulers, scalers and balancers of both clusters; shortens the life of DNS records
-#   resume-automation     ends what hold-automation did
-#   lock VERB RUN         take, held, release: the failover lock, in a store with a majority outside both datacenters
-#   fence DC, unfence DC  cuts clients and writers off from DC, or lets them back, by a way that works without DC
-#   is-fenced DC          exit 0: a write to DC was tried and refused
-#   mirroring-stopped     exit 0: nothing is copied on this host (on the hosts of the mirror)
-#   promote|is-promoted DC, offsets apply|applied DC, switch consumers|producers DC SHARE, canary DC, record DC RUN
-#
-# Each of them may be called again when nobody knows what became of the first call. Failing back is another runbook, and never automatic.
+# For can-reach and would-lose, any other exit status means unknown. Every program must be safe to repeat. Failing back
+# is a separate runbook, and never automatic.
 runbook: multi_dc_failover
-title: Let the secondary datacenter take over from an isolated primary
+title: Fail over from an isolated primary datacenter to the secondary
 severity: critical
 owner: kafka-platform
 
 parameters:
-  primary: { type: string, default: us-east-1, description: The datacenter that is lost }
+  primary: { type: string, default: us-east-1, description: The unreachable datacenter }
   secondary: { type: string, default: us-west-2, description: The datacenter that takes over }
   site_folder:
     type: string
     default: /opt/failover
-    description: Where the site's own programs are, on the control host, the witnesses and the mirrors
+    description: The directory of the site's failover programs on the control host, the witnesses and the mirrors
   detection_threshold:
     type: duration
     default: 5m
-    description: How long the primary must stay isolated before anybody is asked to fail over
+    description: How long the primary must stay isolated before approval for a failover is requested
   share_pause:
     type: duration
     default: 10m
-    description: How long each share of the consumers is watched before the next one moves
+    description: How long to monitor each stage of the consumer move before the next one
 
 targets:
   primary_brokers: { role: kafka_broker, datacenter: "${{ parameters.primary }}" }
   secondary_brokers: { role: kafka_broker, datacenter: "${{ parameters.secondary }}" }
   mirrors: { role: mirror, datacenter: "${{ parameters.secondary }}" }
-  # At least two hosts that look with their own eyes: one in the secondary datacenter, one in a third place.
+  # At least two independent observers: one in the secondary datacenter and one in a third location.
   witnesses: { role: witness }
   control: { role: failover_control }
 
 triggers:
-  # A datacenter that is cut off is silent, which is not known to be down: 'problem' says that nothing was heard.
+  # An isolated datacenter times out, so its health is unknown rather than down. 'problem' reports the timeout.
   - condition: size(primary_brokers) > 0 && primary_brokers.all(n, n.problem != '' || n.health == 'down')
     for: 1m
     cooldown: 2h
     limit: 1 per 24h
-# Somebody is asked before it begins, since it suspends other automation while it finds out what to ask for.
+# The start needs approval, because the run suspends other automation before it asks about the failover.
 autonomy: approve
 mass_failure: true
 deadline: 355m
@@ -83,9 +84,9 @@ properties:
   - possible: { ends: succeeded }
 
 steps:
-  # ── 1. Suspect: independent looks, from several places. One's own broken link is no reason for a failover. ──
+  # ── 1. Probe from several places, so that a failure of our own link does not cause a failover ──
   - id: witnesses_look
-    title: Do the witnesses reach the primary?
+    title: Check whether the witnesses reach the primary
     probe:
       targets: witnesses
       expect_targets: 2..9
@@ -93,7 +94,7 @@ steps:
     timeout: 30s
 
   - id: look_at_primary
-    title: Do we reach it?
+    title: Check whether Selfheal reaches the primary
     probe: { targets: primary_brokers, kafka: { ask: [metadata] } }
     timeout: 10s
 
@@ -105,20 +106,20 @@ steps:
         next: not_needed
       - when: steps.witnesses_look.results.all(r, r.answered && r.exit_status == 1)
         next: tell_suspicion
-      - otherwise: cannot_tell             # a witness that cannot tell is no witness
+      - otherwise: cannot_tell             # every witness must give a clear result
       - if_unknown: cannot_tell
 
-  # ── 2. Less than five minutes: watch only. ──
+  # ── 2. For the first five minutes, only monitor ──
   - id: tell_suspicion
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        No witness reaches ${{ parameters.primary }}. It is watched for ${{ parameters.detection_threshold }}; if it stays away, somebody is asked whether
-        ${{ parameters.secondary }} takes over.
+        No witness can reach ${{ parameters.primary }}. If it is still unreachable after
+        ${{ parameters.detection_threshold }}, approval for a failover to ${{ parameters.secondary }} will be requested.
 
   - id: watch
-    title: Does it come back in time?
+    title: Wait for the primary to return
     wait:
       targets: witnesses
       ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
@@ -126,16 +127,16 @@ steps:
       every: 15s
       consecutive: 3
     timeout: parameters.detection_threshold
-    if_timed_out: confirm                  # it did not
+    if_timed_out: confirm                  # the primary did not return
     if_failed: cannot_tell
   - id: tell_return
-    notify: { channels: [oncall], severity: warning, message: "${{ parameters.primary }} is back; nothing was done." }
+    notify: { channels: [oncall], severity: warning, message: "${{ parameters.primary }} is reachable again. No action taken." }
   - id: it_came_back
-    finish: { outcome: not_needed, message: the primary came back by itself }
+    finish: { outcome: not_needed, message: the primary recovered on its own }
 
-  # A witness that fell silent meanwhile has not seen anything: each of them says it once more.
+  # A witness may have stopped answering during the wait, so ask each one again.
   - id: confirm
-    title: Is it isolated for every witness?
+    title: Confirm the isolation with every witness
     probe:
       targets: witnesses
       ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
@@ -147,27 +148,27 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
 
-  # ── 3. Hold whatever else would act on either cluster, so that what is found stays so while people are asked. ──
+  # ── 3. Suspend other automation, so that the clusters do not change during the approval ──
   - id: hold_automation
     run:
       targets: control
       expect_targets: 1
       command: ["${{ parameters.site_folder }}/hold-automation"]
       effect: changes
-      repeat: safe                         # holding what is held is nothing
+      repeat: safe                         # suspending twice is harmless
     timeout: 2m
     if_failed: hand_over
 
-  # ── 4. Assess: what would be lost, how far behind the consumers are, and whether the secondary can carry the load. ──
+  # ── 4. Assess the data loss, the consumer lag and the health of the secondary ──
   - id: assess_loss
-    title: What would be lost?
+    title: Measure the data loss
     probe:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/would-lose", "${{ parameters.primary }}"] }
     timeout: 1m
 
   - id: assess_secondary
-    title: Is the secondary whole, and how far behind are its consumers?
+    title: Check the secondary's health and its consumer lag
     probe: { targets: secondary_brokers, kafka: { ask: [metadata, replication, lag] } }
     timeout: 30s
 
@@ -179,22 +180,22 @@ steps:
       - if_unknown: unfit
 
   - id: decide
-    title: The decision matrix
+    title: Choose the approver
     choose:
       - when: steps.assess_loss.results[0].exit_status != 0
         next: ask_cto
       - when: steps.assess_secondary.results.exists(r, r.lag_seconds > 3600)
         next: ask_eng_vp
       - otherwise: ask_on_call
-      - if_unknown: ask_cto                # a mirror that shows no lag is not a mirror without lag
+      - if_unknown: ask_cto                # an unknown lag counts as data loss
 
-  # ── 5. Approve, by role; an answer is good for this plan and these targets, and silence is a refusal. ──
+  # ── 5. Ask for approval. It covers only this plan and these targets, and a timeout counts as a refusal. ──
   - id: ask_on_call
-    title: Let the secondary take over?
+    title: Fail over to the secondary?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and everything of it is mirrored.
-        Fence it and let ${{ parameters.secondary }} take over? After that the way back is a failback, not an undo.
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and all of its records are mirrored.
+        Fence it and fail over to ${{ parameters.secondary }}? This cannot be undone; returning needs a failback.
       from: [role:on_call]
       needed: 1
       timeout: 15m
@@ -204,12 +205,12 @@ steps:
     next: look_again
 
   - id: ask_cto
-    title: Let the secondary take over, and lose what was not mirrored?
+    title: Fail over to the secondary and lose the unmirrored records?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}), and records would be lost by a failover,
-        or nobody can tell: ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout : 'the control host does not answer') }}
-        Fence it and let ${{ parameters.secondary }} take over now, without them?
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
+        A failover would lose records, or the loss could not be measured: ${{ steps.assess_loss.results.map(r, r.answered ? r.stdout : 'the control host does not answer') }}
+        Fence it and fail over to ${{ parameters.secondary }} now, without those records?
       from: [role:cto]
       needed: 1
       timeout: 15m
@@ -219,12 +220,12 @@ steps:
     next: look_again
 
   - id: ask_eng_vp
-    title: Let the secondary take over, and move its consumers in shares?
+    title: Fail over to the secondary and move its consumers in stages?
     approve:
       message: |
-        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}). Consumers in ${{ parameters.secondary }}
-        are more than an hour behind: moved all at once they would overload it. Fence the primary and move them in three shares, with
-        ${{ parameters.share_pause }} after each?
+        ${{ parameters.primary }} has been isolated for more than ${{ parameters.detection_threshold }} (${{ run.elapsed }}).
+        Consumers in ${{ parameters.secondary }} are more than an hour behind, and moving them all at once would overload it.
+        Fence the primary and move them in three stages, with a pause of ${{ parameters.share_pause }} after each?
       from: [role:eng_vp]
       needed: 1
       timeout: 15m
@@ -232,9 +233,9 @@ steps:
       channels: [oncall]
     if_failed: declined
 
-  # A quarter of an hour may have passed: what was agreed to must still be so.
+  # The approval can take 15 minutes, so repeat the check.
   - id: look_again
-    title: Is it still isolated?
+    title: Check that the primary is still isolated
     probe:
       targets: witnesses
       ssh: { command: ["${{ parameters.site_folder }}/can-reach", "${{ parameters.primary }}"] }
@@ -251,9 +252,11 @@ steps:
     notify:
       channels: [oncall]
       severity: critical
-      message: "Failover of ${{ parameters.primary }} to ${{ parameters.secondary }} begins: ${{ parameters.primary }} is fenced first."
+      message: >-
+        The failover from ${{ parameters.primary }} to ${{ parameters.secondary }} is starting.
+        ${{ parameters.primary }} will be fenced first.
 
-  # ── 6. Lock: one failover at a time, decided where both datacenters can be outvoted. ──
+  # ── 6. Take the lock, so that only one failover runs at a time ──
   - id: take_lock
     run:
       targets: control
@@ -266,7 +269,7 @@ steps:
     if_failed: hand_over
     if_in_doubt: hand_over
 
-  # ── 7. Fence, and prove it: two primaries that both take writes cannot be merged again. ──
+  # ── 7. Fence the primary and verify it: the writes of two primaries cannot be merged ──
   - id: fence_primary
     run:
       targets: control
@@ -280,7 +283,7 @@ steps:
     if_failed: not_fenced
     if_in_doubt: not_fenced
   - id: fence_holds
-    title: Three writes in a row must be refused
+    title: Check that three writes in a row are refused
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/is-fenced", "${{ parameters.primary }}"] }
@@ -290,7 +293,7 @@ steps:
     timeout: 2m
     if_failed: not_fenced
 
-  # ── 8. Stop mirroring: a primary that came back would be copied over what is written from now on. ──
+  # ── 8. Stop mirroring, so that a returning primary does not overwrite new records ──
   - id: stop_mirroring
     run: { targets: mirrors, service: mirror_maker, do: stop, batch: { size: 1, max_failures: 0 } }
     timeout: 2m
@@ -300,7 +303,7 @@ steps:
     if_failed: hand_over
     if_in_doubt: hand_over
 
-  # ── 9. Promote. From here there is no way back but a failback. ──
+  # ── 9. Promote the secondary. From here on, returning needs a failback. ──
   - id: promote_secondary
     run:
       targets: control
@@ -312,11 +315,11 @@ steps:
       ssh: { command: ["${{ parameters.site_folder }}/is-promoted", "${{ parameters.secondary }}"] }
       expect: result.exit_status == 0
       every: 5s
-    if_refused: hand_over                  # nothing was promoted: a broker of the secondary fell at the last moment
+    if_refused: hand_over                  # nothing was promoted: a broker of the secondary failed at the last moment
     if_failed: stuck_between
     if_in_doubt: stuck_between
 
-  # ── 10. Offsets: earlier than the truth, never later; the old ones are kept by the program. ──
+  # ── 10. Apply the offsets. They may be too early but never too late, and the program keeps the old ones. ──
   - id: apply_offsets
     run:
       targets: control
@@ -332,7 +335,7 @@ steps:
 
   # ── 11. Switch clients: consumers first, producers last. ──
   - id: switch_consumers
-    title: Consumers, all at once or in shares
+    title: Move the consumers, all at once or in stages
     for_each:
       as: share
       in: "steps.ask_eng_vp.succeeded ? [10, 50, 100] : [100]"
@@ -343,7 +346,7 @@ steps:
           targets: control
           command: ["${{ parameters.site_folder }}/switch", consumers, "${{ parameters.secondary }}", "${{ string(share) }}"]
           effect: changes
-          repeat: safe                     # who has moved stays where he is
+          repeat: safe                     # clients that have moved stay where they are
         timeout: 5m
       - id: watch_share
         when: share < 100
@@ -367,9 +370,9 @@ steps:
     timeout: 5m
     if_failed: stuck_between
 
-  # ── 12. Validate: end to end, and that nothing reaches the old primary. ──
+  # ── 12. Validate end to end, and check that the old primary is still fenced ──
   - id: canary
-    title: A record is written and read in the secondary, three times in a row
+    title: Write and read a test record in the secondary, three times in a row
     wait:
       targets: control
       ssh: { command: ["${{ parameters.site_folder }}/canary", "${{ parameters.secondary }}"] }
@@ -388,22 +391,22 @@ steps:
     timeout: 2m
     if_failed: stuck_between
 
-  # ── 13. Record, for the failback: which epoch was promoted, where the cut is, what is fenced. ──
+  # ── 13. Record the promoted epoch, the cut-over point and the fence, for the failback ──
   - id: record
     run:
       targets: control
       command: ["${{ parameters.site_folder }}/record", "${{ parameters.secondary }}", "${{ run.id }}"]
       effect: changes
-      repeat: safe                         # it records which side serves, for this run
+      repeat: safe                         # recording the active side twice is harmless
     timeout: 2m
     if_failed: stuck_between
-  # Only now: while a failover is half way, the lock keeps a second one from beginning.
+  # Release the lock last, so that no second failover starts while this one is incomplete.
   - id: release_lock
     run:
       targets: control
       command: ["${{ parameters.site_folder }}/lock", release, "${{ run.id }}"]
       effect: changes
-      repeat: safe                         # releasing twice is releasing
+      repeat: safe                         # releasing twice is harmless
     timeout: 1m
     if_failed: stuck_between
   - id: announce
@@ -411,19 +414,20 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.secondary }} has taken over after ${{ run.elapsed }}. ${{ parameters.primary }} stays fenced: repaired or not, it
-        must not come back by itself. Other automation stays suspended until somebody calls ${{ parameters.site_folder }}/resume-automation.
+        ${{ parameters.secondary }} has taken over after ${{ run.elapsed }}. ${{ parameters.primary }} stays fenced, and
+        must not be unfenced without a failback. Other automation stays suspended until you run
+        ${{ parameters.site_folder }}/resume-automation.
   - id: done
     finish: { outcome: succeeded }
 
-  # ── Ways out. What state things are left in is said at the end of 'finally'. ──
+  # ── Escalations and other endings. 'finally' reports the state that the run leaves behind. ──
   - id: not_fenced
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.primary }} cannot be proved to be fenced, so ${{ parameters.secondary }} was not promoted: two primaries that take
-        writes cannot be merged again. ${{ run.reason }}
+        The fence of ${{ parameters.primary }} could not be verified, so ${{ parameters.secondary }} was not promoted:
+        the writes of two primaries cannot be merged. ${{ run.reason }}
   - id: stop_unfenced
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -435,16 +439,19 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.primary }} is isolated, and ${{ parameters.secondary }} cannot take over: it is not whole, or cannot be seen.
-        ${{ steps.assess_secondary.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
+        ${{ parameters.primary }} is isolated, but ${{ parameters.secondary }} cannot take over, because it is unhealthy
+        or unreachable. ${{ steps.assess_secondary.results.filter(r, r.problem != '').map(r, r.target.name + ': ' +
+        r.problem) }}
   - id: stop_unfit
-    finish: { outcome: escalated, message: the secondary is not fit to take over }
+    finish: { outcome: escalated, message: the secondary is not healthy enough to take over }
 
   - id: cannot_tell
     notify:
       channels: [oncall]
       severity: critical
-      message: "Nobody can tell whether ${{ parameters.primary }} is isolated: no failover. ${{ run.reason }}"
+      message: >-
+        No failover: the witnesses could not confirm that ${{ parameters.primary }} is isolated. Check the witnesses.
+        Details: ${{ run.reason }}
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -461,19 +468,20 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        The failover stopped at ${{ run.step }}: ${{ run.reason }}. ${{ parameters.secondary }} was not promoted;
-        what can be taken back is taken back now.
+        The failover stopped at ${{ run.step }}: ${{ run.reason }}. ${{ parameters.secondary }} was not promoted, and
+        the completed steps are being rolled back.
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: the primary is reached }
+    finish: { outcome: not_needed, message: the primary is reachable }
 
 on_failure:
   - id: tell_failure
     notify: { channels: [oncall], severity: critical, message: "Failed at ${{ run.step }}: ${{ run.reason }}" }
 
-# At every end, a cancel included. As long as the secondary was not promoted the primary is the only side with all the records: it is let go.
+# Runs however the run ends, also after a cancel. Until the promotion only the primary has all records, so it is
+# unfenced.
 finally:
   - id: how_far_did_it_come
     choose:
@@ -482,7 +490,7 @@ finally:
       - when: "!(steps.promote_secondary.outcome in ['', 'refused'])"
         next: tell_half_way
       - when: "!(steps.take_lock.outcome in ['', 'succeeded'])"
-        next: what_is_left                 # another failover may hold the lock, and need what would be taken back
+        next: what_is_left                 # another failover may hold the lock and rely on these changes
       - when: steps.take_lock.outcome in ['', 'succeeded']
         next: unfence_primary
       - otherwise: what_is_left
@@ -519,8 +527,8 @@ finally:
       channels: [oncall]
       severity: warning
       message: >-
-        ${{ parameters.secondary }} was not promoted, and everything is as it was before: ${{ parameters.primary }} is not fenced, its mirror runs,
-        the lock is free, other automation goes on.
+        ${{ parameters.secondary }} was not promoted, and everything was rolled back: ${{ parameters.primary }} is not
+        fenced, its mirror is running, the lock is free, and other automation has resumed.
   - id: over
     finish: { outcome: succeeded }
 
@@ -528,7 +536,7 @@ finally:
     set:
       left: >-
         (steps.fence_primary.outcome == '' || steps.unfence_primary.succeeded ? []
-        : [parameters.primary + ' may be fenced, and then no datacenter takes writes: ' + parameters.site_folder + '/unfence ' + parameters.primary])
+        : [parameters.primary + ' may be fenced, so that no datacenter accepts writes: ' + parameters.site_folder + '/unfence ' + parameters.primary])
         + (steps.stop_mirroring.outcome == '' || steps.mirror_again.succeeded ? [] : ['the mirror is stopped: start mirror_maker on its hosts'])
         + (steps.resume_automation.succeeded ? [] : ['other automation is suspended: ' + parameters.site_folder + '/resume-automation'])
         + (steps.take_lock.outcome == '' || steps.give_lock_back.succeeded ? []
@@ -538,8 +546,8 @@ finally:
       channels: [oncall]
       severity: critical
       message: >-
-        ${{ parameters.secondary }} was not promoted, and not everything was taken back: ${{ run.reason }}. By hand, unless somebody else is
-        failing over: ${{ left.join('; ') }}
+        ${{ parameters.secondary }} was not promoted, and the rollback is incomplete: ${{ run.reason }}. Unless another
+        failover is in progress, fix these manually: ${{ left.join('; ') }}
   - id: over_with_something_left
     finish: { outcome: succeeded }
 
@@ -548,13 +556,15 @@ finally:
       channels: [oncall]
       severity: critical
       message: >-
-        The failover stopped half way, at ${{ run.step }}: ${{ run.reason }}.
-        ${{ steps.switch_producers.succeeded ? parameters.secondary + ' takes writes.' : 'Perhaps NO DATACENTER TAKES WRITES.' }}
-        ${{ parameters.primary }} ${{ steps.still_fenced.outcome in ['', 'succeeded'] ? 'is fenced' : 'MAY TAKE WRITES, TOO: fence it first' }}. The
-        mirror is stopped, other automation is suspended, the lock is kept. Go on by hand in this order, do not begin again:
-        ${{ [['promote', steps.promote_secondary.outcome], ['offsets apply', steps.apply_offsets.outcome],
-        ['switch consumers', steps.switch_consumers.outcome], ['switch producers', steps.switch_producers.outcome],
-        ['canary', steps.canary.outcome], ['record', steps.record.outcome], ['lock release ' + run.id, steps.release_lock.outcome]]
-        .map(s, s[0] + (s[1] == '' ? ' (not begun)' : ' (' + s[1] + ')')).join(', ') }}.
-        ${{ steps.promote_secondary.succeeded ? '' : 'If ' + parameters.site_folder + '/is-promoted ' + parameters.secondary + ' says no, '
-        + parameters.site_folder + '/unfence ' + parameters.primary + ' goes back instead; then start the mirror and the automation again.' }}
+        The failover stopped halfway, at ${{ run.step }}: ${{ run.reason }}. ${{ steps.switch_producers.succeeded ?
+        parameters.secondary + ' accepts writes.' : 'POSSIBLY NO DATACENTER ACCEPTS WRITES.' }}
+        ${{ parameters.primary }} ${{ steps.still_fenced.outcome in ['', 'succeeded'] ? 'is fenced' :
+        'MAY ALSO ACCEPT WRITES: fence it first' }}. The mirror is stopped, other automation is suspended, and the lock
+        is still held. Do not start the runbook again. Continue manually in this order: ${{ [['promote',
+        steps.promote_secondary.outcome], ['offsets apply', steps.apply_offsets.outcome], ['switch consumers',
+        steps.switch_consumers.outcome], ['switch producers', steps.switch_producers.outcome], ['canary',
+        steps.canary.outcome], ['record', steps.record.outcome], ['lock release ' + run.id, steps.release_lock.outcome]]
+        .map(s, s[0] + (s[1] == '' ? ' (not started)' : ' (' + s[1] + ')')).join(', ') }}.
+        ${{ steps.promote_secondary.succeeded ? '' : 'If ' + parameters.site_folder + '/is-promoted ' +
+        parameters.secondary + ' fails, you can roll back instead: run ' + parameters.site_folder + '/unfence ' +
+        parameters.primary + ', then start the mirror and the automation again.' }}

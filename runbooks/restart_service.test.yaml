@@ -28,10 +28,10 @@ cases:
       outcome: escalated
       path: [which_node, which_service, unknown_service, stop_here]
       commands: []
-      notices: [{ severity: warning, says: Nothing was done to web1 }]
+      notices: [{ severity: warning, says: No action taken on web1 }]
 
   # ── Members ──
-  - case: a member that serves
+  - case: a member that is serving
     expect:
       outcome: not_needed
       path: [which_node, which_service, look_at_member, is_the_member_well, not_needed]
@@ -46,33 +46,33 @@ cases:
         [which_node, which_service, look_at_member, is_the_member_well, keep_evidence, what_next, start_member,
          member_serves, member_settles, member_still_serves, announce, done]
       commands: [{ zk3: script }, { zk3: start zookeeper }]
-      notices: [{ severity: info, says: serves again }]
+      notices: [{ severity: info, says: is serving again }]
       ends_after: 30s
       ends_within: 2m
 
-  - case: that the evidence cannot be kept stops nothing
+  - case: the run continues if diagnostics cannot be saved
     timeline: [{ at: 1s, kill: zk3 }]
     table:
       - row: it fails
         commands: [{ on: zk3, step: keep_evidence, fails: 1 }]
       - row: it hangs
         commands: [{ on: zk3, step: keep_evidence, hangs: 1 }]
-      - row: nobody hears of it
+      - row: it is in doubt
         commands: [{ on: zk3, step: keep_evidence, doubtful: 1 }]
     expect: { outcome: succeeded, path: [..., keep_evidence, what_next, start_member, ..., done] }
 
-  - case: a member that is not merely down is left to a person
+  - case: a member that is not simply down escalates
     table:
       - row: its data is gone
         timeline: [{ at: 1s, wipe: zk3 }]
-      - row: it cannot be seen
+      - row: it is unreachable
         timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
       path: [..., is_the_member_well, hand_over, give_up]
       commands: []
 
-  - case: starting a member that does not do what it should
+  - case: starting a member does not work
     timeline: [{ at: 1s, kill: zk3 }]
     table:
       - row: fails three times
@@ -81,7 +81,7 @@ cases:
       - row: hangs three times
         commands: [{ on: zk3, do: start, hangs: always }]
         expect: { path: [..., start_member, hand_over, give_up] }
-      - row: it dies again
+      - row: it crashes again
         timeline: [{ at: 30s, kill: zk3 }]
         expect: { path: [..., start_member, member_serves, member_settles, member_still_serves, hand_over, give_up] }
     expect: { outcome: escalated, notices: [{ severity: critical, says: of zk3 }] }
@@ -90,12 +90,12 @@ cases:
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect: { outcome: escalated, path: [..., what_next, start_member, hand_over, give_up], commands: [{ zk3: script }] }
 
-  - case: a member that answers and does not serve is restarted
+  - case: a member that responds but is not serving is restarted
     # Its data is newer than what the others serve, so it cannot follow them, and a restart does not help.
     cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
     timeline: [{ at: 1s, start: zk3 }]
     table:
-      - row: in vain
+      - row: the restart does not help
         expect:
           path: [..., what_next, restart_member, member_serves, hand_over, give_up]
           commands: [{ zk3: script }, { zk3: restart zookeeper }]
@@ -111,7 +111,7 @@ cases:
     expect: { outcome: escalated }
 
   # ── Brokers ──
-  - case: a broker that serves
+  - case: a broker that is serving
     parameters: { node: kafka3 }
     expect:
       outcome: not_needed
@@ -129,12 +129,12 @@ cases:
          broker_settles, broker_still_serves, announce, done]
       commands: [{ kafka3: script }, { kafka3: start kafka }]
 
-  - case: a broker that nobody can see is left alone
+  - case: an unreachable broker is not touched
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, cut: kafka3 }]
     expect: { outcome: escalated, path: [..., is_the_broker_there, hand_over, give_up], commands: [] }
 
-  - case: starting a broker that does not do what it should
+  - case: starting a broker does not work
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, kill: kafka3 }]
     table:
@@ -144,10 +144,10 @@ cases:
       - row: hangs twice
         commands: [{ on: kafka3, do: start, hangs: always }]
         expect: { path: [..., start_broker, hand_over, give_up] }
-      - row: it dies again
+      - row: it crashes again
         timeline: [{ at: 55s, kill: kafka3 }]
         expect: { path: [..., start_broker, broker_settles, broker_still_serves, hand_over, give_up] }
-      - row: another broker falls meanwhile
+      - row: another broker fails in the meantime
         timeline: [{ at: 10s200ms, kill: kafka2 }]
         expect: { path: [..., start_broker, hand_over, give_up], commands: [{ kafka3: script }] }
       - row: ZooKeeper has no quorum
@@ -184,7 +184,7 @@ cases:
     timeline: [{ at: 1s, kill: kafka3 }]
     expect: { outcome: succeeded, commands: [{ kafka3: script }, { kafka3: start kafka }] }
 
-  - case: a broker that answers and does not serve is restarted when a person agrees
+  - case: a broker that responds but is not serving is restarted after an approval
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, hang: kafka3 }]
     expect:
@@ -195,7 +195,7 @@ cases:
       commands: [{ kafka3: script }, { kafka3: restart kafka }]
       ends_after: 5m
 
-  - case: when it is not this broker alone it is left alone
+  - case: no action is taken if the problem is not limited to this broker
     parameters: { node: kafka3 }
     table:
       - row: another one is down
@@ -204,7 +204,7 @@ cases:
       - row: both are down
         timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
         expect: { path: [..., look_at_brokers, is_the_broker_there, not_this_one, stop_for_others] }
-      - row: it serves, and partitions lack replicas
+      - row: it is serving, and partitions are under-replicated
         answers: [{ kafka: { under_replicated: 4, offline: 0 } }]
         expect: { path: [..., is_the_broker_well, not_this_one, stop_for_others] }
     expect: { outcome: escalated, commands: [], notices: [{ severity: critical, says: cascade_failure }] }
@@ -225,17 +225,17 @@ cases:
         timeline: [{ at: 1s, kill: [controller1, controller2] }]
         expect: { outcome: escalated, commands: [] }
 
-  - case: a broker that takes connections and answers nothing is not announced
+  - case: success is not reported for a broker that accepts connections but never responds
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, kill: kafka3 }, { at: 55s, hang: kafka3 }]
     expect: { outcome: escalated, path: [..., start_broker, broker_settles, broker_still_serves, hand_over, give_up] }
 
-  - case: a broker that falls between two looks is asked about
+  - case: a broker that fails between two probes needs an approval
     parameters: { node: kafka3 }
     timeline: [{ at: 10s15ms, kill: kafka3 }]
     expect: { outcome: succeeded, path: [..., is_the_broker_well, keep_evidence, what_next, ask_about_broker, restart_broker, ..., done] }
 
-  - case: a broker that answers is not restarted
+  - case: a broker that responds is not restarted
     parameters: { node: kafka3 }
     timeline: [{ at: 1s, hang: kafka3 }]
     table:
@@ -245,7 +245,7 @@ cases:
       - row: nobody answers
         people: { ada: { answer: never } }
         expect: { path: [..., ask_about_broker, hand_over, give_up], commands: [{ kafka3: script }], ends_after: 30m }
-      - row: another broker falls while people are asked
+      - row: another broker fails during the approval
         timeline: [{ at: 2m, kill: kafka2 }]
         expect: { path: [..., restart_broker, hand_over, give_up], commands: [{ kafka3: script }] }
       - row: its command fails
@@ -256,7 +256,7 @@ cases:
         expect: { path: [..., restart_broker, hand_over, give_up] }
     expect: { outcome: escalated }
 
-  - case: whether a start happened nobody can tell, and nobody settles it
+  - case: a start is in doubt, and no operator settles it
     timeline: [{ at: 1s, kill: zk3 }, { at: 10s900ms, cut: zk3 }]
     commands: [{ on: zk3, do: start, doubtful: always }]
     expect:
@@ -265,6 +265,6 @@ cases:
       ends_after: 2h
 
 cannot_be_walked:
-  - { step: which_service, on: if_unknown, because: the configuration knows the roles of every node }
+  - { step: which_service, on: if_unknown, because: the roles of every node are always known }
   - { step: look_at_member, on: refused, because: two nodes cannot have one name }
-  - { step: what_next, on: if_unknown, because: what it asks was told by the choices before it }
+  - { step: what_next, on: if_unknown, because: the earlier choices have already established its conditions }

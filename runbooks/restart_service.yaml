@@ -1,46 +1,45 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# One node's service is down or stuck, and nothing else is. The commonest repair there is, and the one that does harm when it is done to
-# the wrong node at the wrong moment: so the rest of the cluster is looked at first, the cause is kept before a restart wipes it away, and
-# a member whose data is gone is not started here.
+# Starts or restarts the service of a single node. A restart of the wrong node or at the wrong moment causes harm, so
+# the runbook checks the rest of the cluster first and saves diagnostics before it acts.
 #
-#   what is found                              what is done
-#   it serves                                  nothing
-#   a member that is down, its data there      it is started, if the others have a quorum
-#   a member that answers and does not serve   it is restarted, if the others have a quorum without it
-#   a member without data                      nothing: runbook zookeeper_member_lost
-#   a broker that is down                      it is started, if ZooKeeper or the controllers have a quorum, and no other broker is down
-#   a broker that answers and does not serve   a person is asked: it may be recovering its logs, and then a restart begins that anew
-#   a broker, and the cluster has no quorum    nothing: runbook zookeeper_quorum_loss or kraft_quorum_loss
-#   other brokers are down, too                nothing: runbook cascade_failure
+# Findings and actions:
+# - The node is serving: no action.
+# - A ZooKeeper member is down with its data intact: start it if the others have a quorum.
+# - A member responds but is not serving: restart it if the others have a quorum without it.
+# - A member has lost its data: escalate to the runbook zookeeper_member_lost.
+# - A broker is down: start it if ZooKeeper or the controllers have a quorum and no other broker is down.
+# - A broker responds but is not serving: ask for approval, because a restart would interrupt log recovery.
+# - A broker's cluster has no quorum: escalate to zookeeper_quorum_loss or kraft_quorum_loss.
+# - Other brokers are down too: escalate to cascade_failure.
 #
-# Whether it worked is asked of what the service is for: a member must serve the tree, and a broker must be one of those that the cluster counts
-# among the living. An open port says neither.
+# An open port does not count as success. A member must serve this cluster's data, and the cluster must list a broker as
+# alive.
 runbook: restart_service
-title: Start or restart the service of one node, if the others can bear it
+title: Start or restart the service of one node, if that is safe for the cluster
 severity: warning
 owner: kafka-platform
 
 parameters:
-  node: { type: string, description: "The name of the node, as the configuration has it" }
+  node: { type: string, description: The name of the node in the configuration }
   settle_time:
     type: duration
     default: 30s
-    description: How long the service must hold before this counts as a repair
+    description: How long the service must stay healthy for the repair to count
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
 
 targets:
-  ensemble: { role: zookeeper }            # of a KRaft cluster this is empty, and the controllers are not
+  ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
 triggers:
-  # One node and no more: a lost quorum and a cascade have runbooks of their own.
+  # Only for a single node. A lost quorum and a cascade have their own runbooks.
   - condition: ensemble.exists_one(n, n.health == 'down') && size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
     parameters: { node: "ensemble.filter(n, n.health == 'down')[0].name" }
-    for: 30s                               # its own supervisor comes first
+    for: 30s                               # give the node's service manager time to restart it
     cooldown: 10m
     limit: 6 per 24h
   - condition: brokers.exists_one(b, b.health == 'down')
@@ -60,7 +59,7 @@ properties:
   - never: { step: restart_broker, unless: "size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble)" }
   - never: { step: restart_broker, unless: "size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers)" }
   - every_path: { notifies: oncall, unless: not_needed }
-  - every_path: { ends_within: 2h5m }      # the deadline, and telling that it has passed
+  - every_path: { ends_within: 2h5m }      # the deadline, plus the time to send the notification
   - possible: { ends: succeeded }
 
 steps:
@@ -79,7 +78,7 @@ steps:
       - otherwise: unknown_service
       - if_unknown: unknown_service
 
-  # ── A member of the ensemble ──
+  # ── Check a ZooKeeper member ──
   - id: look_at_member
     probe: { targets: member, expect_targets: 1, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 10s
@@ -92,15 +91,15 @@ steps:
       - otherwise: hand_over               # no data, or damaged data: runbook zookeeper_member_lost
       - if_unknown: hand_over
 
-  # ── A broker ──
+  # ── Check a broker ──
   - id: look_at_brokers
-    title: Which brokers take connections?
+    title: Check which brokers accept connections
     probe: { targets: brokers, tcp: { port: broker } }
     timeout: 10s
   - id: is_the_broker_there
     choose:
       - when: steps.look_at_brokers.results.exists(r, r.target != chosen[0] && !r.open)
-        next: not_this_one                 # who complains is not who is missing
+        next: not_this_one                 # the fault is on another broker
       - when: >-
           (size(ensemble) > 0 && size(ensemble.filter(n, n.serving)) < quorum(ensemble))
           || (size(controllers) > 0 && size(controllers.filter(n, n.serving)) < quorum(controllers))
@@ -121,7 +120,7 @@ steps:
       - otherwise: keep_evidence
       - if_unknown: keep_evidence
 
-  # ── The cause, before a restart wipes it away. It is worth keeping, and not worth an outage: that it fails stops nothing. ──
+  # ── Save diagnostics before a restart erases them. The run continues if this step fails. ──
   - id: keep_evidence
     run:
       targets: chosen
@@ -154,9 +153,9 @@ steps:
       - otherwise: ask_about_broker
       - if_unknown: hand_over
 
-  # ── Members. Without a quorum this is another runbook's matter: there the order of starting decides what survives. ──
+  # ── ZooKeeper members. Without a quorum the start order matters, so zookeeper_quorum_loss handles that case. ──
   - id: start_member
-    title: It is down, and its data is there
+    title: Start the member, which is down with its data intact
     run: { targets: member, service: zookeeper, do: start }
     require: size(ensemble.filter(n, n.serving)) >= quorum(ensemble)
     timeout: 1m
@@ -165,14 +164,14 @@ steps:
     if_failed: hand_over
     next: member_serves
   - id: restart_member
-    title: It answers and does not serve
+    title: Restart the member, which responds but is not serving
     run: { targets: member, service: zookeeper, do: restart }
     require: size(ensemble.filter(n, n.serving && n != chosen[0])) >= quorum(ensemble)
     timeout: 2m
     verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
     if_failed: hand_over
   - id: member_serves
-    title: It serves the tree of this cluster
+    title: Wait until it serves this cluster's data
     wait:
       targets: member
       zookeeper: { ask: [srvr, cluster_id] }
@@ -191,12 +190,12 @@ steps:
 
   # ── Brokers ──
   - id: ask_about_broker
-    title: Restart a broker that answers?
+    title: Restart a broker that is still responding?
     approve:
       message: |
-        ${{ chosen }} of ${{ cluster.name }} takes connections and is not known to serve. It may be recovering its logs after an unclean
-        shutdown: a restart would begin that anew. Restart it all the same?
-        What it says: ${{ steps.does_the_broker_serve.results.map(r, r.problem) }}
+        ${{ chosen }} of ${{ cluster.name }} accepts connections but does not appear to be serving.
+        It may be recovering its logs after an unclean shutdown, and a restart would start that over. Restart it anyway?
+        Probe result: ${{ steps.does_the_broker_serve.results.map(r, r.problem) }}
       from: [role:sre]
       needed: 1
       timeout: 30m
@@ -205,8 +204,8 @@ steps:
     if_refused: hand_over
   - id: restart_broker
     run: { targets: broker, service: kafka, do: restart }
-    # The approval may be half an hour old: what it rested on must hold now. Of the others it is known whether they take connections, no more:
-    # the one that hangs may be the controller, and then no other broker can say who lives.
+    # The approval may be 30 minutes old, so repeat the checks. For the other brokers only the port is checked: the hung
+    # broker may be the controller, and then no other broker can report which brokers are alive.
     require: >-
       (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
@@ -217,7 +216,7 @@ steps:
     next: broker_settles
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists. The cluster lists it until the session expires.
   - id: session_expires
-    title: The cluster has noticed that it is down
+    title: Wait until the cluster no longer lists the broker
     when: size(ensemble) > 0
     wait:
       targets: brokers
@@ -230,9 +229,9 @@ steps:
     if_timed_out: start_broker             # by then the session has expired, whether or not another broker can confirm it
     if_failed: hand_over
   - id: start_broker
-    title: It is down
+    title: Start the broker, which is down
     run: { targets: broker, service: kafka, do: start }
-    # A broker that starts without a quorum blocks and exits; one that others follow is no reason to go on.
+    # A broker that starts without a quorum blocks and exits. The run also stops if another broker has failed.
     require: >-
       (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
       && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
@@ -244,7 +243,7 @@ steps:
   - id: broker_settles
     pause: parameters.settle_time
   - id: broker_still_serves
-    title: The cluster counts it among the living
+    title: Check that the cluster still lists it as alive
     wait: { targets: broker, kafka: { ask: [metadata] }, until: result.serving, every: 5s, consecutive: 3 }
     timeout: 5m
     if_failed: hand_over
@@ -254,8 +253,8 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        ${{ chosen }} of ${{ cluster.name }} serves again after ${{ run.elapsed }}.
-        What was found before: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()) }}
+        ${{ chosen }} of ${{ cluster.name }} is serving again after ${{ run.elapsed }}. Diagnostics from before the
+        repair: ${{ steps.keep_evidence.results.map(r, r.stdout.trim()) }}
   - id: done
     finish: { outcome: succeeded }
 
@@ -263,7 +262,7 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "Nothing was done to ${{ parameters.node }}: it is neither a ZooKeeper member nor a broker."
+      message: "No action taken on ${{ parameters.node }}: it is neither a ZooKeeper member nor a broker."
   - id: stop_here
     finish: { outcome: escalated, message: neither a ZooKeeper member nor a broker }
 
@@ -272,10 +271,11 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        Nothing was done to ${{ parameters.node }}: other brokers are down, or it serves while partitions lack replicas on another one. Runbook
-        cascade_failure brings back all brokers that are down, and under_replicated_partitions finds the one that is missed.
+        No action taken on ${{ parameters.node }}: other brokers are down, or another broker's replicas are out of sync.
+        Use runbook cascade_failure to start several brokers, or under_replicated_partitions to find the broker that is
+        out of sync.
   - id: stop_for_others
-    finish: { outcome: escalated, message: it is not this broker alone }
+    finish: { outcome: escalated, message: the problem is not limited to this broker }
 
   - id: quorum_first
     notify:
@@ -294,7 +294,7 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: the service is well }
+    finish: { outcome: not_needed, message: the service is healthy }
 
 on_failure:
   - id: tell_failure

@@ -8,7 +8,7 @@ given:
   until: 13h
 
 cases:
-  # ── Is the cluster whole, and does nobody else work on it? ──
+  # ── Checks before the first restart ──
   - case: every broker is restarted, the controller last
     seeds: 8
     durations: { start_broker: { min: 20s, max: 4m }, catch_up: { min: 10s, max: 3m } }
@@ -28,16 +28,16 @@ cases:
     cluster: { brokers: 2, zookeeper: 3 }
     expect: { outcome: failed, reason: expected were 3 to 1000, path: [look, tell_failure], commands: [] }
 
-  - case: a cluster that is not whole is not touched
+  - case: an unhealthy cluster is not touched
     table:
       - row: a broker is down
         timeline: [{ at: 1s, kill: kafka2 }]
-      - row: a broker cannot be seen
+      - row: a broker is unreachable
         timeline: [{ at: 1s, cut: kafka2 }]
-      - row: nothing is known of a broker, and the others miss nothing
+      - row: a broker's state is unknown, and the others report no missing replicas
         timeline: [{ at: 1s, cut: kafka2 }]
         answers: [{ kafka: { under_replicated: 0, offline: 0 } }]
-      - row: partitions lack replicas
+      - row: partitions are under-replicated
         answers: [{ kafka: { under_replicated: 3, offline: 0 } }]
     expect:
       outcome: escalated
@@ -53,7 +53,7 @@ cases:
       commands: []
       notices: [{ says: 2 partitions are being moved }]
 
-  - case: without a quorum the frozen counts permit nothing
+  - case: without a quorum the stale counts are not trusted
     table:
       - row: KRaft
         cluster: { zookeeper: 0, controllers: 3 }
@@ -62,7 +62,7 @@ cases:
         timeline: [{ at: 1s, kill: [zk1, zk2] }]
     expect: { outcome: escalated, path: [..., not_checked, stop_unchecked], commands: [] }
 
-  - case: every mode can be rolled
+  - case: the rolling restart works in every mode
     table:
       - { row: ZooKeeper, cluster: { min_insync_replicas: 2 } }
       - { row: KRaft, cluster: { zookeeper: 0, controllers: 3, min_insync_replicas: 2 } }
@@ -82,8 +82,8 @@ cases:
     cluster: { brokers: 0, zookeeper: 3 }
     expect: { outcome: failed, path: [look, tell_failure], commands: [] }
 
-  # ── The roll ──
-  - case: the roll ends at the first broker that does not come back
+  # ── The rolling restart ──
+  - case: the run stops at the first broker that does not come back
     table:
       - row: its command fails
         commands: [{ on: kafka3, do: restart, fails: always }]
@@ -102,9 +102,9 @@ cases:
     expect:
       outcome: escalated
       commands: [{ kafka2: restart kafka }, { kafka3: restart kafka }]
-      notices: [..., { severity: critical, says: No further broker is touched }]
+      notices: [..., { severity: critical, says: No further broker }]
 
-  - case: before the next broker goes everything is in sync again
+  - case: all replicas must be in sync before the next restart
     answers: [{ kafka: { under_replicated: 7, offline: 0 }, from: 30s }]
     expect: { outcome: escalated, path: [..., roll, everything_in_sync, hand_over, give_up], commands: [] }
 
@@ -112,13 +112,13 @@ cases:
     timeline: [{ at: 20s, kill: [zk1, zk2] }]
     expect: { outcome: escalated, path: [..., everything_in_sync, restart_broker, hand_over, give_up], commands: [] }
 
-  - case: clients are asked for
+  - case: the canary checks the clients
     parameters: { canary: /opt/kafka/canary }
     table:
-      - row: they are served
+      - row: they are healthy
         answers: [{ ssh: /opt/kafka/canary }]
         expect: { outcome: succeeded }
-      - row: they are not
+      - row: they are unhealthy
         answers: [{ ssh: /opt/kafka/canary, exit_status: 1 }]
         expect:
           outcome: escalated
@@ -126,4 +126,4 @@ cases:
           commands: [{ kafka2: restart kafka }]
 
 cannot_be_walked:
-  - { step: roll, on: [skipped, refused], because: is_it_whole lets nobody through of whom it is not known who is the controller }
+  - { step: roll, on: [skipped, refused], because: is_it_whole leads here only if the controller is known }

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Restarts every broker, one at a time, the active controller last (so that the control of the cluster moves once, not several times).
+# Restarts every broker, one at a time. The active controller goes last, so that the controller role moves only once.
 #
-# A partition is safe while enough of its replicas are in sync. Each broker that goes takes one replica of many partitions with it: so the
-# next one may go only when every partition has all of its replicas again, and has had them for a while. An open port does not say that,
-# and neither does a process that runs. The roll ends at the first broker that does not come back, and no further one is touched.
+# Each restart takes one replica of many partitions offline. The next broker is therefore restarted only after all
+# partitions have been fully replicated for a while; an open port or a running process does not show that. The run stops
+# at the first broker that does not come back.
 #
-# A broker that was killed recovers its logs when it starts, and its port stays closed as long as that takes. That is no failure: it gets
-# half an hour, and nobody restarts it meanwhile, since recovery would begin anew.
+# A broker that was killed recovers its logs at startup, and its port stays closed until it has finished. It gets 30
+# minutes for this and is not restarted, because recovery would start over.
 runbook: rolling_restart_kafka
 title: Restart the brokers one at a time, the active controller last
 severity: warning
@@ -17,34 +17,36 @@ parameters:
   between:
     type: duration
     default: 1m
-    description: How long clients are left alone with a broker that is back before the next one is touched
+    description: The pause after a broker is back, so that clients can reconnect before the next restart
   canary:
     type: string
     default: ""
-    description: "A program on the brokers that exits 0 as long as clients are served well; empty where there is none"
+    description: A program on the brokers that exits 0 while clients are healthy; empty for none
   allow_blocked_writes:
     type: bool
     default: false
-    description: "Roll even if min.insync.replicas is all replicas of some partitions, whose acks=all writes then fail during each restart"
+    description: >-
+      Restart even if some partitions need all replicas (min.insync.replicas), so that acks=all writes fail during each
+      restart
 
-# The configuration says what is so at this site, for all runbooks at once.
+# Site-wide values. The configuration sets them once for all runbooks.
 settings:
   kafka_bin:
     type: string
     default: /opt/kafka/bin
-    description: Where the brokers keep Kafka's own programs
+    description: The directory of Kafka's command-line tools on the brokers
   bootstrap:
     type: string
     default: localhost:9092
-    description: "The listener that these programs ask, as a broker itself reaches it"
+    description: The bootstrap server for Kafka's tools, as reached from a broker
   command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
 
 targets:
-  ensemble: { role: zookeeper }            # of a KRaft cluster this is empty, and the controllers are not
+  ensemble: { role: zookeeper }            # empty in a KRaft cluster, which has controllers instead
   controllers: { role: kraft_controller }
   brokers: { role: kafka_broker }
 
-autonomy: observe                          # a planned change, never a reaction
+autonomy: observe                          # a planned change, never triggered automatically
 fresh: 5s
 deadline: 12h
 locks: [cluster]
@@ -59,9 +61,9 @@ properties:
   - possible: { ends: succeeded }
 
 steps:
-  # ── Is the cluster whole, and does nobody else work on it? ──
+  # ── Check that the cluster is healthy and no reassignment is running ──
   - id: look
-    title: Who is the controller, and has every partition all of its replicas?
+    title: Find the controller, and check that all partitions are fully replicated
     probe:
       targets: brokers
       expect_targets: 3..1000              # with two, each restart leaves partitions with a single replica
@@ -74,7 +76,7 @@ steps:
       - otherwise: not_whole
       - if_unknown: not_whole
 
-  # Partitions that are being moved lack replicas on purpose, and a restart makes their way longer: one of us has to wait.
+  # A reassignment makes partitions under-replicated on purpose, and a restart would delay it.
   - id: is_anything_moved
     choose:
       - when: steps.look.results.all(r, r.reassigning == 0)
@@ -83,7 +85,7 @@ steps:
       - if_unknown: not_checked
 
   - id: is_there_a_spare
-    title: Can every partition take writes while one of its replicas is away?
+    title: Check that every partition accepts writes with one replica offline
     choose:
       - when: parameters.allow_blocked_writes || steps.look.results.all(r, r.need_all_replicas == 0)
         next: nothing_is_moved
@@ -95,10 +97,10 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        The brokers of ${{ cluster.name }} are restarted, the controller last:
+        Restarting the brokers of ${{ cluster.name }}, the controller last:
         ${{ steps.look.results.sortBy(r, r.target.name).sortBy(r, r.controller).map(r, r.target) }}
 
-  # ── The roll ──
+  # ── The rolling restart ──
   - id: roll
     for_each:
       as: broker
@@ -106,9 +108,9 @@ steps:
       serial: 1
       stop_after_failures: 1
     steps:
-      # What the last restart left behind must be over, and stay over: three looks in a row, ten seconds apart.
+      # The cluster must have recovered from the last restart: three successful probes in a row, ten seconds apart.
       - id: everything_in_sync
-        title: Every broker serves, and every partition has all of its replicas
+        title: Wait until all brokers are serving and all partitions are fully replicated
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
@@ -118,16 +120,17 @@ steps:
         timeout: 30m
       - id: restart_broker
         run: { targets: "[broker]", service: kafka, do: restart }
-        # A broker that starts while nobody leads blocks and exits; one that another broker needs is not taken away.
+        # A broker that starts without a quorum blocks and exits. No broker is restarted while another one is down.
         require: >-
           brokers.all(b, b.serving)
           && (size(ensemble) == 0 || size(ensemble.filter(n, n.serving)) >= quorum(ensemble))
           && (size(controllers) == 0 || size(controllers.filter(n, n.serving)) >= quorum(controllers))
-        # SIGTERM: leaders are handed over and logs flushed first. Then it reads its logs, and as long it does not serve.
+        # On SIGTERM the broker hands over leadership and flushes its logs. After the start it loads its logs before it
+        # serves.
         timeout: 30m
         verify: { kafka: { ask: [metadata] }, expect: result.serving, every: 5s }
       - id: it_is_in_sync
-        title: Its replicas have caught up
+        title: Wait until its replicas have caught up
         wait:
           targets: brokers
           kafka: { ask: [metadata, replication] }
@@ -138,7 +141,7 @@ steps:
       - id: let_clients_return
         pause: parameters.between
       - id: clients_are_served
-        title: Are clients served as well as before?
+        title: Check that clients are healthy
         when: parameters.canary != ''
         wait: { targets: "[broker]", ssh: { command: ["${{ parameters.canary }}"] }, until: result.exit_status == 0, every: 10s, consecutive: 3 }
         timeout: 5m
@@ -149,8 +152,8 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        All ${{ size(brokers) }} brokers of ${{ cluster.name }} were restarted in ${{ run.elapsed }}. Leaders go back to where they were
-        within five minutes, unless 'auto.leader.rebalance.enable' is off.
+        All ${{ size(brokers) }} brokers of ${{ cluster.name }} were restarted in ${{ run.elapsed }}. Partition
+        leadership returns to the preferred brokers within five minutes, unless 'auto.leader.rebalance.enable' is off.
   - id: done
     finish: { outcome: succeeded }
 
@@ -160,12 +163,12 @@ steps:
       channels: [oncall]
       severity: warning
       message: >-
-        No broker of ${{ cluster.name }} was restarted: not every partition is known to have all of its replicas
-        (runbook under_replicated_partitions). Not serving: ${{ steps.look.results.filter(r, !r.serving).map(r, r.target) }}.
+        No broker of ${{ cluster.name }} was restarted: some partitions may be under-replicated (see runbook
+        under_replicated_partitions). Not serving: ${{ steps.look.results.filter(r, !r.serving).map(r, r.target) }}.
         Under-replicated partitions: ${{ steps.look.results.filter(r, r.answered).map(r, r.under_replicated).max() }}.
         ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
   - id: stop_here
-    finish: { outcome: escalated, message: not every partition is known to have all of its replicas }
+    finish: { outcome: escalated, message: some partitions may be under-replicated }
 
   - id: being_moved
     notify:
@@ -204,7 +207,7 @@ steps:
     notify:
       channels: [oncall]
       severity: critical
-      message: "The roll stopped at ${{ run.step }}: ${{ run.reason }}. No further broker is touched."
+      message: "The rolling restart stopped at ${{ run.step }}: ${{ run.reason }}. No further broker will be restarted."
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 

@@ -17,11 +17,11 @@ cases:
       notices: [{ to: oncall, severity: info, says: the leader last }, { severity: info, says: All 3 members }]
       ends_within: 3m
 
-  - case: an ensemble that is not whole is not touched
+  - case: a degraded ensemble is not touched
     table:
       - row: a member is down
         timeline: [{ at: 1s, kill: zk2 }]
-      - row: a member cannot be seen
+      - row: a member is unreachable
         timeline: [{ at: 1s, cut: zk2 }]
     expect:
       outcome: escalated
@@ -29,7 +29,7 @@ cases:
       commands: []
       notices: [{ severity: warning, says: No member of practice was restarted }]
 
-  - case: the roll ends at the first member that does not come back
+  - case: the run stops at the first member that does not come back
     table:
       - row: its command fails
         commands: [{ on: zk2, do: restart, fails: always }]
@@ -37,13 +37,13 @@ cases:
       - row: its command hangs
         commands: [{ on: zk2, do: restart, hangs: always }]
         expect: { path: [..., "roll[1]/restart_member", hand_over, give_up] }
-      - row: it dies again
+      - row: it crashes again
         timeline: [{ at: 56s, kill: zk2 }]
         expect: { path: [..., "roll[1]/restart_member", "roll[1]/it_is_back", hand_over, give_up] }
     expect:
       outcome: escalated
       commands: [{ zk1: restart zookeeper }, { zk2: restart zookeeper }]
-      notices: [..., { severity: critical, says: No further member is touched }]
+      notices: [..., { severity: critical, says: No further member }]
 
   - case: no member is restarted while another one is down
     timeline: [{ at: 30s, kill: zk3 }]
@@ -51,14 +51,14 @@ cases:
       outcome: escalated
       path: [..., "roll[1]/restart_member", hand_over, give_up]
       commands: [{ zk1: restart zookeeper }]
-      reason: ensemble.all(n, n.serving)   # the runbook refuses by itself, before a guard rail has to
+      reason: ensemble.all(n, n.serving)   # the runbook's own 'require' refuses before a guard rail does
 
-  - case: a member that falls after the last restart is told of
+  - case: a member that fails after the last restart is reported
     timeline: [{ at: 2m5s, kill: zk1 }]
     expect:
       outcome: escalated
       path: [..., roll, ..., still_whole, hand_over, give_up]
-      notices: [..., { severity: critical, says: The roll stopped at still_whole }]
+      notices: [..., { severity: critical, says: The rolling restart stopped at still_whole }]
 
   - case: an inventory without an ensemble
     cluster: { zookeeper: 0, brokers: 1 }
@@ -67,4 +67,4 @@ cases:
       path: [look, tell_failure]
 
 cannot_be_walked:
-  - { step: roll, on: [skipped, refused], because: is_it_whole lets nobody through whose mode is not known }
+  - { step: roll, on: [skipped, refused], because: is_it_whole leads here only if every member's mode is known }

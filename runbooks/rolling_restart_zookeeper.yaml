@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Restarts every member of an ensemble, one at a time, the leader last (so that there is one election, not several). The roll begins only
-# when every member serves, and ends at the first one that does not come back: going on with the next member is how rolls become outages.
+# Restarts every member of an ensemble, one at a time. The leader goes last, so that there is only one election. The run
+# starts only if every member is serving, and stops at the first member that does not come back.
 runbook: rolling_restart_zookeeper
 title: Restart the ensemble one member at a time, the leader last
 severity: warning
@@ -11,12 +11,12 @@ parameters:
   between:
     type: duration
     default: 30s
-    description: How long the ensemble must stay whole after a member before the next one is touched
+    description: How long the ensemble must stay healthy after each restart
 
 targets:
   ensemble: { role: zookeeper }
 
-autonomy: observe                          # a planned change, never a reaction
+autonomy: observe                          # a planned change, never triggered automatically
 deadline: 4h
 locks: [cluster]
 
@@ -30,7 +30,7 @@ properties:
 
 steps:
   - id: look
-    title: Who leads, and does everybody serve?
+    title: Find the leader, and check that every member is serving
     probe: { targets: ensemble, zookeeper: { ask: [srvr, cluster_id] } }
     timeout: 10s
   - id: is_it_whole
@@ -39,7 +39,7 @@ steps:
           steps.look.results.all(r, r.serving && r.cluster_id == cluster.id)
           && steps.look.results.exists_one(r, r.mode == 'leader')
         next: announce_start
-      - otherwise: not_whole               # a roll over an ensemble that is not whole takes the quorum with it
+      - otherwise: not_whole               # restarting a member of a degraded ensemble can lose the quorum
       - if_unknown: not_whole
 
   - id: announce_start
@@ -47,7 +47,7 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        The members of ${{ cluster.name }} are restarted, the leader last:
+        Restarting the members of ${{ cluster.name }}, the leader last:
         ${{ steps.look.results.sortBy(r, r.target.name).sortBy(r, r.mode == 'leader').map(r, r.target) }}
 
   - id: roll
@@ -63,7 +63,7 @@ steps:
         timeout: 2m
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
       - id: it_is_back
-        title: It serves, and so does everybody else
+        title: Wait until all members are serving again
         wait:
           targets: ensemble
           zookeeper: { ask: [srvr, cluster_id] }
@@ -78,7 +78,7 @@ steps:
     if_failed: hand_over
 
   - id: still_whole
-    title: Every member serves the same tree
+    title: Check that every member serves the same data
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
@@ -103,18 +103,18 @@ steps:
       channels: [oncall]
       severity: warning
       message: >-
-        No member of ${{ cluster.name }} was restarted: not every member is known to serve.
-        Expected: one leader and cluster id '${{ cluster.id }}'. Found:
-        ${{ steps.look.results.map(r, r.problem != '' ? [r.target.name, r.problem]
-        : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'] : [r.target.name, 'not serving']) }}
+        No member of ${{ cluster.name }} was restarted: some members may not be serving. Expected: one leader and
+        cluster id '${{ cluster.id }}'. Found: ${{ steps.look.results.map(r, r.problem != '' ? [r.target.name,
+        r.problem] : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'] :
+        [r.target.name, 'not serving']) }}
   - id: stop_here
-    finish: { outcome: escalated, message: not every member is known to serve }
+    finish: { outcome: escalated, message: some members may not be serving }
 
   - id: hand_over
     notify:
       channels: [oncall]
       severity: critical
-      message: "The roll stopped at ${{ run.step }}: ${{ run.reason }}. No further member is touched."
+      message: "The rolling restart stopped at ${{ run.step }}: ${{ run.reason }}. No further member will be restarted."
   - id: give_up
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 

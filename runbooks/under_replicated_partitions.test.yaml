@@ -4,18 +4,18 @@ tests: under_replicated_partitions.yaml
 given:
   cluster: { zookeeper: { zk1: {}, zk2: {}, zk3: {} }, brokers: { kafka1: {}, kafka2: {}, kafka3: {} } }
   answers:
-    - { ssh: missed-by-all, stdout: "broker 2 is missed by 31 of 31 partitions\n2\n" }
+    - { ssh: missed-by-all, stdout: "broker 2 is out of sync in 31 of 31 partitions\n2\n" }
   people: { ada: { roles: sre, after: 2m } }
   durations: { start_broker: 20s, stop_broker: 10s, catch_up: 20s, election: 500ms, command: 500ms, probe: 10ms, notice: 200ms }
   start: { at: 10s }
   until: 6h
 
 cases:
-  # ── Is anything missing, and does it pass? ──
-  - case: every partition has all of its replicas
+  # ── Detecting the problem ──
+  - case: all partitions are fully replicated
     expect: { outcome: not_needed, path: [look, what_is_it, not_needed], commands: [], notices: [] }
 
-  - case: five minutes of one broker start it
+  - case: the trigger fires after one broker is down for five minutes
     start: on_trigger
     timeline: [{ at: 20s, kill: kafka2 }]
     expect: { outcome: succeeded, path: [look, what_is_it, wait_it_out, ..., the_one_that_is_down, ..., done] }
@@ -24,20 +24,20 @@ cases:
     timeline: [{ at: 1s, kill: [kafka2, kafka3] }]
     expect: { outcome: escalated, path: [look, what_is_it, a_cascade, stop_for_cascade], commands: [] }
 
-  - case: a broker that nobody reaches may be serving others
+  - case: an unreachable broker may still be serving clients
     timeline: [{ at: 1s, cut: kafka2 }]
     answers: [{ kafka: { under_replicated: 0, offline: 0 } }]
     expect: { outcome: escalated, path: [look, what_is_it, cannot_tell, stop_unseen], commands: [] }
 
-  - case: what passes by itself is left alone
+  - case: no action is taken if the cluster recovers on its own
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { kafka: { under_replicated: 0, offline: 0 }, from: 1m }]
     expect:
       outcome: not_needed
       path: [look, what_is_it, wait_it_out, tell_recovery, it_was_over]
       commands: []
-      notices: [{ severity: info, says: nothing was done }]
+      notices: [{ severity: info, says: No action taken }]
 
-  # ── Somebody moves partitions ──
+  # ── Reassignments ──
   - case: no serving broker is restarted while partitions are moved
     answers: [{ kafka: { under_replicated: 31, offline: 0, reassigning: 2 } }]
     expect:
@@ -70,8 +70,8 @@ cases:
       - { row: combined, cluster: { zookeeper: 0, controllers: combined, min_insync_replicas: 3 } }
     expect: { outcome: succeeded, commands: [{ kafka2: script }, { kafka2: start kafka }] }
 
-  # ── Who is missed? ──
-  - case: the one that is down is started, once its evidence is kept
+  # ── Finding the broker ──
+  - case: the down broker is started after its diagnostics are saved
     seeds: 4
     durations: { start_broker: { min: 20s, max: 2m }, catch_up: { min: 10s, max: 5m } }
     timeline: [{ at: 1s, kill: kafka2 }]
@@ -82,7 +82,7 @@ cases:
          keep_evidence, session_expires, start_broker, it_takes_connections, all_replicas, announce, done]
       commands: [{ kafka2: script }, { kafka2: start kafka }]
 
-  - case: it is looked at again after the patience
+  - case: the brokers are probed again after the wait
     timeline: [{ at: 1s, kill: kafka2 }]
     table:
       - row: by now several are down
@@ -93,17 +93,17 @@ cases:
         expect: { path: [..., which_are_missed, who_is_it, cannot_tell, stop_unseen] }
     expect: { outcome: escalated, commands: [] }
 
-  - case: partitions without a leader are a person's matter
+  - case: partitions without a leader escalate
     table:
-      - row: the brokers say so
+      - row: the brokers report them
         answers: [{ kafka: { under_replicated: 31, offline: 4 } }]
         expect: { path: [..., who_is_it, without_leader, stop_without_leader] }
-      - row: it shows when the complaints are read
+      - row: kafka-topics.sh reports them
         answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 4 }]
         expect: { path: [..., complaints, one_or_many, without_leader, stop_without_leader] }
     expect: { outcome: escalated, commands: [] }
 
-  - case: the one that every complaint misses is restarted, if somebody agrees
+  - case: the broker that is out of sync everywhere is restarted after an approval
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { kafka: { under_replicated: 0, offline: 0 }, from: 6m }]
     expect:
       outcome: succeeded
@@ -112,16 +112,16 @@ cases:
          is_it_the_same, restart_broker, it_takes_connections, all_replicas, announce, done]
       commands: [{ kafka2: restart kafka }]
 
-  - case: complaints that have no broker in common are no broker's fault
+  - case: no broker is restarted if several are out of sync
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }, { ssh: missed-by-all, from: 1s, exit_status: 1 }]
     expect: { outcome: escalated, path: [..., complaints, one_or_many, no_common_cause, stop_without_suspect], commands: [] }
 
-  - case: what the complaints have in common cannot be told
+  - case: the search for the broker gives no result
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
     table:
-      - row: the program cannot tell
+      - row: the program gives no clear result
         answers: [{ ssh: missed-by-all, from: 1s, exit_status: 2 }]
-      - row: nobody says anything
+      - row: the probe times out
         answers: [{ ssh: missed-by-all, from: 1s, silent: true }]
     expect: { outcome: escalated, path: [..., complaints, one_or_many, cannot_tell, stop_unseen], commands: [] }
 
@@ -135,34 +135,34 @@ cases:
         expect: { ends_after: 30m }
     expect: { outcome: escalated, path: [..., may_i_restart, hand_over, give_up], commands: [] }
 
-  - case: what was approved must still be so
+  - case: the checks are repeated after the approval
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
     table:
-      - row: it is over
+      - row: the partitions have recovered
         answers: [{ kafka: { under_replicated: 0, offline: 0 }, from: 4m }]
         expect: { outcome: not_needed, path: [..., is_it_still_so, tell_recovery, it_was_over] }
-      - row: nobody says what the complaints miss by now
+      - row: the second search times out
         answers: [{ ssh: missed-by-all, from: 4m, silent: true }]
         expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
-      - row: complaints miss another one by now
+      - row: another broker is out of sync by now
         answers: [{ ssh: missed-by-all, from: 4m, stdout: "3" }]
         expect: { outcome: escalated, path: [..., is_it_the_same, hand_over, give_up] }
-      - row: another broker fell
+      - row: another broker failed
         timeline: [{ at: 4m, kill: kafka3 }]
         expect: { outcome: escalated, path: [..., is_it_still_so, hand_over, give_up] }
-      - row: a broker cannot be seen
+      - row: a broker is unreachable
         timeline: [{ at: 4m, cut: kafka3 }]
         expect: { outcome: escalated, path: [..., is_it_still_so, cannot_tell, stop_unseen] }
     expect: { commands: [] }
 
-  # ── Commands that do not do what they should ──
-  - case: a command that does not do what it should ends it
+  # ── Failing commands ──
+  - case: a command that fails or hangs escalates
     timeline: [{ at: 1s, kill: kafka2 }]
     table:
-      - row: keeping the evidence fails
+      - row: saving the diagnostics fails
         commands: [{ on: kafka2, step: keep_evidence, fails: always }]
         expect: { outcome: failed, path: [..., keep_evidence, tell_failure] }
-      - row: keeping the evidence hangs
+      - row: saving the diagnostics hangs
         commands: [{ on: kafka2, step: keep_evidence, hangs: always }]
         expect: { outcome: failed, path: [..., keep_evidence, tell_failure] }
       - row: the start fails
@@ -171,25 +171,25 @@ cases:
       - row: the start hangs
         commands: [{ on: kafka2, do: start, hangs: always }]
         expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up] }
-      - row: nobody leads the ensemble
+      - row: the ensemble has no leader
         timeline: [{ at: 3m20s, kill: [zk1, zk2] }]
         expect: { outcome: escalated, path: [..., start_broker, hand_over, give_up] }
-      - row: it takes no connections
+      - row: it accepts no connections
         durations: { start_broker: 2h }
         expect: { outcome: escalated, path: [..., it_takes_connections, hand_over, give_up] }
       - row: it does not catch up
         durations: { catch_up: 2h }
         expect: { outcome: escalated, path: [..., all_replicas, hand_over, give_up] }
 
-  - case: a restart that does not do what it should ends it
+  - case: a failed restart escalates
     answers: [{ kafka: { under_replicated: 31, offline: 0 } }]
     table:
       - row: it fails
         commands: [{ on: kafka2, do: restart, fails: always }]
       - row: it hangs
         commands: [{ on: kafka2, do: restart, hangs: always }]
-      - row: no broker has the id that is missed
-        answers: [{ ssh: missed-by-all, from: 1s, stdout: "broker 9 is missed by 31 of 31 partitions\n9\n" }]
+      - row: no broker has the reported id
+        answers: [{ ssh: missed-by-all, from: 1s, stdout: "broker 9 is out of sync in 31 of 31 partitions\n9\n" }]
     expect: { outcome: escalated, path: [..., restart_broker, hand_over, give_up] }
 
   - case: an inventory without brokers
@@ -197,7 +197,7 @@ cases:
     expect: { outcome: failed, path: [look, tell_failure], commands: [] }
 
 cannot_be_walked:
-  - { step: who_is_it, on: otherwise, because: one of the branches holds as soon as every broker's state is known }
-  - { step: keep_evidence, on: refused, because: who_is_it lets exactly one broker through to it }
-  - { step: complaints, on: refused, because: without brokers look itself was refused }
-  - { step: complaints_again, on: refused, because: without brokers look itself was refused }
+  - { step: who_is_it, on: otherwise, because: one of the branches is true once every broker's state is known }
+  - { step: keep_evidence, on: refused, because: who_is_it leads here only if exactly one broker is down }
+  - { step: complaints, on: refused, because: "without brokers, the step look is refused first" }
+  - { step: complaints_again, on: refused, because: "without brokers, the step look is refused first" }

@@ -1,23 +1,21 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Partitions lack replicas. Brokers report that about the partitions they lead: the broker that reports is the one that is well, and the
-# one that is missing says nothing. Restarting whoever complains takes the last good copies away. So the broker that all complaints have
-# in common is looked for, and nobody else is touched.
+# Repairs under-replicated partitions. The broker that reports them is their leader and is healthy; restarting it would
+# take the last good copies offline. The runbook finds the one broker that is missing from all of these partitions, and
+# touches no other.
 #
-#   what is found                                         what is done
-#   every partition has all of its replicas               nothing
-#   it gets better by itself within 'patience'            nothing
-#   the cluster has no quorum                             nothing: runbook zookeeper_quorum_loss or kraft_quorum_loss
-#   all serve, and partitions are being moved             nothing: a restart would delay the move
-#   partitions have no leader at all                      nothing: a person decides which copy counts
-#   one broker is down, and all others serve              evidence is kept, and it is started
-#   several are down                                      nothing: runbook cascade_failure
-#   all serve, and every complaint names the same one     a person is asked, and it is restarted
-#   all serve, and complaints name different ones         nothing: it is the network between them, or their load
-#
-# A broker that cannot be seen may be serving its clients: then nothing is done.
+# Findings and actions:
+# - All partitions are fully replicated, or recover within 'patience': no action.
+# - The cluster has no quorum: escalate to zookeeper_quorum_loss or kraft_quorum_loss.
+# - Partitions are being reassigned: no action, because a restart would delay the reassignment.
+# - Partitions have no leader: escalate, because an operator must choose which replica to keep.
+# - One broker is down and all others are serving: save diagnostics and start it.
+# - Several brokers are down: escalate to cascade_failure.
+# - All are serving, and the same broker is out of sync everywhere: ask for approval, then restart it.
+# - All are serving, and different brokers are out of sync: escalate. The cause is the network or the load.
+# - A broker is unreachable: escalate, because it may still be serving clients.
 runbook: under_replicated_partitions
-title: Find the broker that partitions miss, and bring it back
+title: Find and recover the broker that causes under-replicated partitions
 severity: warning
 owner: kafka-platform
 
@@ -25,16 +23,16 @@ parameters:
   patience:
     type: duration
     default: 3m
-    description: "How long it may heal by itself: 'replica.lag.time.max.ms' and a garbage collection or two"
+    description: How long to wait for the cluster to recover on its own; allow for 'replica.lag.time.max.ms' and GC pauses
   catch_up:
     type: duration
     default: 1h
-    description: How long the broker may take until it has caught up with the others
+    description: How long the broker may take to catch up with the others
 
-# The configuration says what is so at this site, for all runbooks at once.
+# Site-wide values. The configuration sets them once for all runbooks.
 settings:
-  kafka_bin: { type: string, default: /opt/kafka/bin, description: Where the brokers keep Kafka's own programs }
-  bootstrap: { type: string, default: "localhost:9092", description: "The listener that these programs ask, as a broker itself reaches it" }
+  kafka_bin: { type: string, default: /opt/kafka/bin, description: The directory of Kafka's command-line tools on the brokers }
+  bootstrap: { type: string, default: "localhost:9092", description: "The bootstrap server for Kafka's tools, as reached from a broker" }
   command_config: { type: string, default: "", description: "A client properties file on the brokers, for a listener with SASL or TLS" }
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
 
@@ -45,7 +43,7 @@ targets:
 
 triggers:
   - condition: brokers.exists_one(b, b.health == 'down') && brokers.filter(b, b.health != 'down').all(b, b.serving)
-    for: 5m                                # a planned restart is none of our business
+    for: 5m                                # long enough to ignore a planned restart
     cooldown: 1h
     limit: 3 per 24h
 autonomy: approve
@@ -64,11 +62,11 @@ properties:
   - every_path: { ends_within: 4h5m }
   - possible: { ends: succeeded }
 assume:
-  prints: ["2"]                            # 'complaints' names a broker by its id; without one, no proof would ever come to its restart
+  prints: ["2"]                            # 'complaints' prints a broker id; without one, 'verify' would never reach the restart
 
 steps:
   - id: look
-    title: Who serves, and what do they miss?
+    title: Check the brokers and their replication
     probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
     timeout: 10s
   - id: what_is_it
@@ -83,11 +81,11 @@ steps:
       - when: size(steps.look.results.filter(r, !r.serving)) > 1
         next: a_cascade
       - otherwise: wait_it_out
-      - if_unknown: cannot_tell            # a broker that nobody reaches may be serving others
+      - if_unknown: cannot_tell            # an unreachable broker may still be serving clients
 
-  # A pause for garbage, a leader that moved, a planned restart: most of it is over before anybody could help.
+  # Most causes pass on their own: a GC pause, a leader change or a planned restart.
   - id: wait_it_out
-    title: Does it get better by itself?
+    title: Wait for the cluster to recover on its own
     wait:
       targets: brokers
       kafka: { ask: [metadata, replication] }
@@ -98,13 +96,13 @@ steps:
     if_timed_out: which_are_missed
     if_failed: hand_over
   - id: tell_recovery
-    notify: { channels: [oncall], severity: info, message: "${{ cluster.name }} has all of its replicas again; nothing was done." }
+    notify: { channels: [oncall], severity: info, message: "${{ cluster.name }} is fully replicated again. No action taken." }
   - id: it_was_over
-    finish: { outcome: not_needed, message: every partition has all of its replicas again }
+    finish: { outcome: not_needed, message: all partitions are fully replicated again }
 
-  # ── Which broker do they miss? ──
+  # ── Find the broker that is out of sync ──
   - id: which_are_missed
-    title: Who serves by now, and is any partition without a leader?
+    title: Check the brokers again, and look for offline partitions
     probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
     timeout: 10s
   - id: who_is_it
@@ -113,7 +111,7 @@ steps:
         next: quorum_first
       - when: size(steps.which_are_missed.results.filter(r, !r.serving)) > 1
         next: a_cascade
-      # Without a leader a partition has lost every copy that was in sync. Which of the others counts is no question for a program.
+      # A partition without a leader has lost every in-sync replica. An operator must choose among the remaining ones.
       - when: size(steps.which_are_missed.results.filter(r, !r.serving)) == 1
         next: the_one_that_is_down
       - when: steps.which_are_missed.results.exists(r, r.offline > 0)
@@ -125,11 +123,11 @@ steps:
       - otherwise: cannot_tell
       - if_unknown: cannot_tell
 
-  # ── One broker is down: the dead one is healed, not the ones that report it. ──
+  # ── One broker is down: start that one, and leave the brokers that report it alone ──
   - id: the_one_that_is_down
     set: { missed: "steps.which_are_missed.results.filter(r, !r.serving).map(r, r.target)" }
   - id: keep_evidence
-    title: Keep what it has to say before a start covers it
+    title: Save diagnostics before the start
     run:
       targets: "steps.which_are_missed.results.filter(r, !r.serving).map(r, r.target)"
       script: |
@@ -141,12 +139,12 @@ steps:
         ls -t "$HOME/.selfheal/evidence" | tail -n +21 | while read -r old; do rm -rf "$HOME/.selfheal/evidence/${old:?}"; done
         { date; uptime; df -P; free; ps -eo pid,ppid,stat,etime,rss,args; } >"$folder/host" 2>&1
         ! command -v journalctl >/dev/null || journalctl --no-pager --lines 2000 >"$folder/journal" 2>&1
-        # What no start heals: said here, so that a person reads it first.
+        # Print the errors that a start cannot fix, so that the operator sees them first.
         grep -E -h -s -m 3 'No space left on device|OutOfMemoryError|InconsistentClusterId|Address already in use|KafkaStorageException' \
-          "$folder/journal" || echo "nothing known in its journal"
+          "$folder/journal" || echo "no known error in the system journal"
       env: { RUN: "${{ run.id }}" }
       effect: changes
-      repeat: safe                         # evidence that is kept again is the same evidence, or newer
+      repeat: safe                         # saving diagnostics twice is harmless
     timeout: 1m
   # A broker that starts while its old ZooKeeper session is alive exits with NodeExists.
   - id: session_expires
@@ -164,9 +162,9 @@ steps:
     if_failed: hand_over
     next: it_takes_connections
 
-  # ── All serve. Each complaint is a partition with a list of who should have it and a list of who has. ──
+  # ── All brokers are serving: compare the replicas of each partition with its in-sync replicas ──
   - id: complaints
-    title: Is there one broker that every complaint misses?
+    title: Look for one broker that is out of sync in every affected partition
     probe: &missed_by_all
       targets: "[brokers[0]]"
       ssh:
@@ -186,7 +184,7 @@ steps:
               }
               END {
                 for (id in missed) {
-                  printf "broker %s is missed by %d of %d partitions\n", id, missed[id], partitions
+                  printf "broker %s is out of sync in %d of %d partitions\n", id, missed[id], partitions
                   if (missed[id] == partitions) { common++; one = id }
                 }
                 if (partitions == 0) exit 3
@@ -194,7 +192,7 @@ steps:
                 if (common != 1) exit 1
                 print one
               }'
-          # exit 0: one broker, whose id is the last line · 1: none or several · 4: some have no leader · else: cannot tell
+          # exit 0: one broker, whose id is the last line; 1: none or several; 4: some have no leader; other: unknown
           - missed-by-all
           - ${{ settings.kafka_bin }}
           - ${{ settings.bootstrap }}
@@ -213,21 +211,21 @@ steps:
   - id: name_it
     set: { suspect: "brokers.filter(b, steps.complaints.results.exists(r, r.stdout.trim().split('\\n').exists(l, l == string(b.id))))" }
   - id: may_i_restart
-    title: Restart the broker that every complaint misses?
+    title: Restart the broker that is out of sync?
     approve:
       message: |
-        Every partition of ${{ cluster.name }} that lacks a replica lacks the one on ${{ suspect }}, and it serves: its disk, its
-        network or its fetchers are ill. ${{ steps.complaints.results.map(r, r.stdout) }}
-        Restart it? If its disk is what is ill, a restart makes it worse: look at it first.
+        ${{ suspect }} is serving, but it is out of sync in every under-replicated partition of ${{ cluster.name }}.
+        The cause may be its disk, its network or its replica fetchers. ${{ steps.complaints.results.map(r, r.stdout) }}
+        Restart it? Check its disk first: a restart makes a disk problem worse.
       from: [role:sre]
       needed: 1
       timeout: 30m
       on_timeout: refused
       channels: [oncall]
     if_failed: hand_over
-  # The answer may have taken half an hour.
+  # The approval can take 30 minutes, so repeat the checks.
   - id: still_so
-    title: Do partitions still miss it, and does everybody serve?
+    title: Check that partitions are still under-replicated and all brokers are serving
     probe: { targets: brokers, kafka: { ask: [metadata, replication] } }
     timeout: 10s
   - id: is_it_still_so
@@ -240,9 +238,9 @@ steps:
         next: complaints_again
       - otherwise: hand_over
       - if_unknown: cannot_tell
-  # Meanwhile it may have caught up, and be the only one that is in sync.
+  # The broker may have caught up in the meantime, and may now be the only in-sync replica.
   - id: complaints_again
-    title: Is it still the one that every complaint misses?
+    title: Check that the same broker is still out of sync
     probe: *missed_by_all
     timeout: 1m
   - id: is_it_the_same
@@ -262,14 +260,14 @@ steps:
     timeout: 10m                           # SIGTERM needs time to flush logs
     if_failed: hand_over
 
-  # ── Both ways: it comes up, and then it catches up. ──
+  # ── After a start or a restart, wait for the broker to come up and catch up ──
   - id: it_takes_connections
-    title: Every broker takes connections
+    title: Wait until every broker accepts connections
     wait: { targets: brokers, tcp: { port: broker }, until: result.open, every: 10s, consecutive: 2 }
-    timeout: 30m                           # after an unclean end it reads its logs first; nobody restarts it meanwhile
+    timeout: 30m                           # log recovery after an unclean shutdown can be slow, and must not be interrupted
     if_failed: hand_over
   - id: all_replicas
-    title: Every partition has all of its replicas
+    title: Wait until all partitions are fully replicated
     wait:
       targets: brokers
       kafka: { ask: [metadata, replication] }
@@ -279,7 +277,7 @@ steps:
     timeout: parameters.catch_up
     if_failed: hand_over
   - id: announce
-    notify: { channels: [oncall], severity: info, message: "${{ cluster.name }} has all of its replicas again after ${{ run.elapsed }}." }
+    notify: { channels: [oncall], severity: info, message: "${{ cluster.name }} is fully replicated again after ${{ run.elapsed }}." }
   - id: done
     finish: { outcome: succeeded }
 
@@ -310,34 +308,34 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        Several brokers of ${{ cluster.name }} do not serve, and nothing was done. Runbook cascade_failure brings back those that are down. Those
-        that run, and that the cluster does not count among the living, need a person: look at their logs.
+        No action taken on ${{ cluster.name }}: several brokers are not serving. Use runbook cascade_failure to start
+        those that are down. If a broker is running but the cluster does not list it as alive, check its log.
   - id: stop_for_cascade
-    finish: { outcome: escalated, message: several brokers do not serve }
+    finish: { outcome: escalated, message: several brokers are not serving }
 
   - id: without_leader
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        Partitions of ${{ cluster.name }} have no leader although every broker serves: their copies are on a broken disk, or none of them
-        is in sync. Which copy counts is for a person to decide, partition by partition, after the disks were looked at.
-        'kafka-topics.sh --describe --unavailable-partitions' lists them.
+        Partitions of ${{ cluster.name }} have no leader although every broker is serving. Their replicas are on a
+        failed disk or out of sync. Check the disks, then choose which replica to keep for each partition. To list them:
+        kafka-topics.sh --describe --unavailable-partitions
   - id: stop_without_leader
-    finish: { outcome: escalated, message: partitions have no leader although every broker serves }
+    finish: { outcome: escalated, message: partitions have no leader although every broker is serving }
 
   - id: no_common_cause
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        Partitions of ${{ cluster.name }} lack replicas on different brokers, and all brokers serve: look at the network between them and at
-        their load. No broker was touched. ${{ steps.complaints.results.map(r, r.stdout) }}
+        No action taken on ${{ cluster.name }}: all brokers are serving, and replicas are out of sync on several of
+        them. Check their load and the network between them. ${{ steps.complaints.results.map(r, r.stdout) }}
   - id: stop_without_suspect
-    finish: { outcome: escalated, message: complaints have no broker in common }
+    finish: { outcome: escalated, message: replicas are out of sync on several brokers }
 
   - id: cannot_tell
-    notify: { channels: [oncall], severity: critical, message: "Nothing was done to ${{ cluster.name }}: ${{ run.reason }}" }
+    notify: { channels: [oncall], severity: critical, message: "No action taken on ${{ cluster.name }}, because a check gave no clear result: ${{ run.reason }}" }
   - id: stop_unseen
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
@@ -347,7 +345,7 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: every partition has all of its replicas }
+    finish: { outcome: not_needed, message: all partitions are fully replicated }
 
 on_failure:
   - id: tell_failure

@@ -24,7 +24,7 @@ cases:
 
   - case: there is nothing to fence
     table:
-      - row: the retired hosts are silent
+      - row: the retired hosts do not respond
         timeline: [{ at: 1s, cut: [zk2, zk3] }]
       - row: no host is retired
         cluster: { nodes: { zk2: { roles: other }, zk3: { roles: other } } }

@@ -1,14 +1,15 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# Restores a ZooKeeper quorum after the hosts of a majority have failed for good.
+# Restores a ZooKeeper quorum after a majority of the hosts has failed permanently.
 #
-# Edit the configuration first. 'zookeeper_nodes' lists the new ensemble: the survivors, and replacement hosts if there are any. The lost
-# hosts move to 'nodes' with the role retired_zookeeper, so that no runbook or guard rail starts or counts them again.
+# Edit the configuration first. 'zookeeper_nodes' lists the new ensemble: the survivors, and replacement hosts if there
+# are any. The lost hosts move to 'nodes' with the role retired_zookeeper, so that no runbook or guard rail starts or
+# counts them again.
 #
-# Old members that return still list the survivors. The new ensemble therefore moves to other quorum and election ports, which they do
-# not know. It also skips 1000 epochs, so that old members reject the clients that have used it.
+# Old members that return still list the survivors. The new ensemble therefore moves to other quorum and election ports,
+# which they do not know. It also skips 1000 epochs, so that old members reject the clients that have used it.
 runbook: zookeeper_hosts_lost
-title: Restore a ZooKeeper quorum without hosts that are gone for good
+title: Restore a ZooKeeper quorum after hosts were permanently lost
 severity: critical
 owner: kafka-platform
 
@@ -70,7 +71,7 @@ steps:
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 10s
   - id: probe_retired
-    title: Check that the lost hosts are silent
+    title: Check that the lost hosts do not respond
     probe: { targets: retired, tcp: { port: main } }
     timeout: 3s
   - id: log_in_to_retired
@@ -182,7 +183,7 @@ steps:
     if_failed: not_started
 
   - id: confirm_loss
-    title: Are the retired hosts gone for good?
+    title: Are the retired hosts permanently gone?
     approve:
       message: |
         Confirm that ${{ retired.map(n, n.name + ' (' + n.host + ')').join(', ') }} of ${{ cluster.name }} are gone and will not return.
@@ -337,7 +338,7 @@ steps:
     verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
     if_failed: hand_over
   - id: survivor_leads
-    title: A survivor leads, and holds this cluster's id
+    title: Wait until a survivor leads with this cluster's id
     wait:
       targets: survivors
       zookeeper: { ask: [srvr, cluster_id] }
@@ -356,7 +357,7 @@ steps:
     verify: { zookeeper: { ask: [srvr] }, expect: result.serving }
     if_failed: hand_over
   - id: validate
-    title: One leader, and every member serves the same tree
+    title: Check for one leader and the same data on every member
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }

@@ -12,27 +12,27 @@ given:
   start: { at: 10s }
 
 cases:
-  - case: a member that serves is left alone
+  - case: a serving member is not touched
     expect: { outcome: not_needed, path: [which_member, look, what_is_it, not_needed], commands: [], notices: [] }
 
-  - case: a name that no member has
+  - case: the name is not a member
     parameters: { member: zk9 }
     expect:
       outcome: failed
       path: [which_member, look, what_is_it, no_such_member, stop_unnamed, ...]
       commands: []
-      notices: [{ severity: warning, says: zk9 is no member }, ...]
+      notices: [{ severity: warning, says: zk9 is not a member }, ...]
 
-  - case: a member with an empty disk is started, and fetches everything
+  - case: a member with an empty disk is started and resynchronizes
     timeline: [{ at: 1s, wipe: zk3 }]
     expect:
       outcome: succeeded
       path: [which_member, look, what_is_it, start_member, it_has_everything, announce, done]
       commands: [{ zk3: start zookeeper }]
-      notices: [{ severity: info, says: zk3 of practice serves again }]
+      notices: [{ severity: info, says: zk3 of practice is serving again }]
       ends_within: 1m
 
-  - case: damaged data is moved aside when two people agree
+  - case: damaged data is moved aside after two approvals
     timeline: [{ at: 1s, kill: zk3 }]
     expect:
       outcome: succeeded
@@ -45,10 +45,10 @@ cases:
   - case: nothing is moved without two approvals
     timeline: [{ at: 1s, kill: zk3 }]
     table:
-      - row: the second person denies
+      - row: the second approver denies
         people: { bo: { answer: deny } }
         expect: { reason: denied by bo }
-      - row: the second person sleeps
+      - row: the second approver does not answer
         people: { bo: { answer: never } }
         expect: { reason: 1 of 2 approvals when the time was up, ends_after: 30m }
     expect:
@@ -56,15 +56,15 @@ cases:
       path: [which_member, look, what_is_it, allow_rebuild, hand_over, give_up]
       commands: []
 
-  - case: the others come first
+  - case: the other members must be repaired first
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     expect:
       outcome: escalated
       path: [..., what_is_it, others_first, stop_for_others]
       commands: []
-      notices: [{ says: zookeeper_quorum_loss comes first }]
+      notices: [{ says: Run zookeeper_quorum_loss first }]
 
-  - case: what may be the last copy is not touched
+  - case: a possible last copy is not touched
     cluster: { zookeeper: { zk3: { state: down, epoch: 9 } } }
     expect:
       outcome: escalated
@@ -72,28 +72,28 @@ cases:
       commands: []
       notices: [{ severity: critical, says: this may be the last copy }]
 
-  - case: a member that nobody can see is left alone
+  - case: an unreachable member is not touched
     timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
       path: [..., what_is_it, cannot_tell, stop_unseen]
       commands: []
 
-  - case: what was approved must still be so
+  - case: the checks are repeated after the approval
     timeline: [{ at: 1s, kill: zk3 }]
     table:
-      - row: it came back by itself
+      - row: it recovered on its own
         timeline: [{ at: 2m, start: zk3 }]
         expect: { outcome: not_needed, path: [..., look_again, still_so, came_back, nothing_to_do] }
-      - row: another member fell
+      - row: another member failed
         timeline: [{ at: 2m, kill: zk2 }]
         expect: { outcome: escalated, path: [..., look_again, still_so, hand_over, give_up] }
-      - row: it cannot be seen any more
+      - row: it becomes unreachable
         timeline: [{ at: 2m, cut: zk3 }]
         expect: { outcome: escalated, path: [..., look_again, still_so, cannot_tell, stop_unseen] }
     expect: { commands: [] }
 
-  - case: a command that does not do what it should ends it
+  - case: a command that fails or hangs escalates
     timeline: [{ at: 1s, kill: zk3 }]
     table:
       - row: stopping fails
@@ -118,21 +118,21 @@ cases:
       outcome: escalated
       notices: [{ severity: critical, says: Stopped at }]
 
-  - case: the data stays where it is when another member falls
+  - case: the data is not moved if another member fails
     timeline: [{ at: 1s, kill: zk3 }, { at: 4m20s, kill: zk2 }]
     expect:
       outcome: escalated
       path: [..., stop_member, move_data_aside, hand_over, give_up]
       commands: [{ zk3: stop zookeeper }]
 
-  - case: no empty member is started when another one falls
+  - case: no empty member is started if another member fails
     timeline: [{ at: 1s, kill: zk3 }, { at: 4m40s, kill: zk2 }]
     expect:
       outcome: escalated
       path: [..., move_data_aside, start_member, hand_over, give_up]
       commands: [{ zk3: stop zookeeper }, { zk3: script }]
 
-  - case: a member that does not fetch everything in time is told of
+  - case: a member that does not resynchronize in time is reported
     timeline: [{ at: 1s, wipe: zk3 }, { at: 34s, kill: zk2 }]
     expect:
       outcome: escalated
@@ -144,4 +144,4 @@ cases:
     expect: { outcome: failed, path: [which_member, look, tell_failure] }
 
 cannot_be_walked:
-  - { step: stop_member, on: refused, because: still_so has just seen that the others serve }
+  - { step: stop_member, on: refused, because: still_so has just confirmed that the others are serving }

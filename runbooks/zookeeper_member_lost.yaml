@@ -1,19 +1,19 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# One member of a serving ensemble cannot come back with the data it has: the disk was replaced, a file is torn. What it needs is in the
-# others, and it fetches that by itself once its own folder is empty.
+# Resynchronizes one member of a healthy ensemble whose data is lost or damaged. Once its data directory is empty, the
+# member fetches the data from the others.
 #
-# "It will not join, so wipe it" is also how the last copy of a tree gets lost: when the quorum that serves was formed by empty members,
-# the member that cannot join is the one that has the data. So three things are proved before a byte is moved: everybody else serves,
-# what they serve is this cluster's tree, and none of it is older than what lies on the disk of the member in question. Nothing is
-# deleted: the old data is moved aside on the same disk.
+# Wiping a member can destroy the last copy: if empty members formed the current quorum, the member that cannot join is
+# the one with the data. The runbook therefore checks three things first: all other members are serving, they serve this
+# cluster's data, and that data is no older than the member's own. Nothing is deleted; the old data is moved aside on
+# the same disk.
 runbook: zookeeper_member_lost
-title: Give a member with lost or damaged data the ensemble's data again
+title: Resynchronize a ZooKeeper member whose data is lost or damaged
 severity: critical
 owner: kafka-platform
 
 parameters:
-  member: { type: string, description: "The name of the member, as the configuration has it" }
+  member: { type: string, description: The name of the member in the configuration }
 
 targets:
   ensemble: { role: zookeeper }
@@ -39,7 +39,7 @@ steps:
       others: ensemble.filter(n, n.name != parameters.member)
 
   - id: look
-    title: What is on its disk, and what do the others serve?
+    title: Read the state and the disk of each member
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch, cluster_id] } }
     timeout: 10s
   - id: what_is_it
@@ -53,7 +53,7 @@ steps:
           .all(r, r.serving && r.cluster_id == cluster.id)
         next: others_first
       - when: steps.look.results.exists(r, r.target.name == parameters.member && r.data == 'lost')
-        next: start_member                 # the folder is empty: nothing to move, and the others have a quorum
+        next: start_member                 # the directory is already empty, and the others have a quorum
       - when: >-
           steps.look.results.exists(r, r.target.name == parameters.member
           && steps.look.results.filter(s, s.serving).all(s, s.epoch < r.epoch))
@@ -61,13 +61,13 @@ steps:
       - otherwise: allow_rebuild
       - if_unknown: cannot_tell
 
-  # ── Two people, since data is moved out of the way. ──
+  # ── Moving data aside needs two approvals ──
   - id: allow_rebuild
     approve:
       message: |
-        ${{ parameters.member }} of ${{ cluster.name }} does not serve; the other ${{ size(others) }} members do, with this cluster's tree.
-        Stop it, move its data aside (nothing is deleted) and let it fetch everything from the others?
-        What each member holds: ${{ steps.look.results.map(r, r.target.name + ': ' + r.data + (r.serving ? ', serves' : ', does not serve')) }}
+        ${{ parameters.member }} of ${{ cluster.name }} is not serving. The other ${{ size(others) }} members are serving this cluster's data.
+        Stop it, move its data aside (nothing is deleted) and let it resynchronize from the others?
+        Data on each member: ${{ steps.look.results.map(r, r.target.name + ': ' + r.data + (r.serving ? ', serving' : ', not serving')) }}
       from: [role:sre]
       needed: 2
       timeout: 30m
@@ -75,7 +75,7 @@ steps:
       channels: [oncall]
     if_refused: hand_over
   - id: look_again
-    title: Is it still as it was when it was approved?
+    title: Check that nothing changed during the approval
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch, cluster_id] } }
     timeout: 10s
   - id: still_so
@@ -93,12 +93,12 @@ steps:
 
   - id: stop_member
     run: { targets: lost, service: zookeeper, do: stop }
-    require: ensemble.filter(n, n.name != parameters.member).all(n, n.serving)      # they must do without it for a while
+    require: ensemble.filter(n, n.name != parameters.member).all(n, n.serving)      # the others must keep the quorum without it
     timeout: 2m
     verify: { zookeeper: { ask: [srvr] }, expect: "!result.answered" }
     if_failed: hand_over
 
-  # Its folders keep 'myid'; only what it knew of the tree is moved, on the same disk, under this run's name.
+  # Renames only 'version-2', with the run's id as a suffix. 'myid' stays in place.
   - id: move_data_aside
     run:
       targets: lost
@@ -132,7 +132,7 @@ steps:
     if_failed: hand_over
 
   - id: it_has_everything
-    title: Every member serves the same tree
+    title: Check that every member serves the same data
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
@@ -141,7 +141,7 @@ steps:
         && results.all(r, r.serving && r.cluster_id == cluster.id && r.node_count == results[0].node_count)
       every: 2s
       consecutive: 5
-    timeout: 30m                           # a large snapshot takes its time
+    timeout: 30m                           # a large snapshot takes time
     if_failed: not_validated
 
   - id: announce
@@ -149,8 +149,8 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        ${{ parameters.member }} of ${{ cluster.name }} serves again after ${{ run.elapsed }}. Its old data was moved aside, if it had any:
-        ${{ steps.move_data_aside.results.map(r, r.stdout) }}
+        ${{ parameters.member }} of ${{ cluster.name }} is serving again after ${{ run.elapsed }}. Its old data, if any,
+        was moved to: ${{ steps.move_data_aside.results.map(r, r.stdout) }}
   - id: done
     finish: { outcome: succeeded }
 
@@ -159,22 +159,23 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        Nothing was done: ${{ parameters.member }} holds a later epoch than the members who serve. The quorum may have formed without the
-        data, and this may be the last copy of it. Stop the members who serve and look at every disk before anything else.
+        No action taken: ${{ parameters.member }} has a later epoch than the serving members. The quorum may have formed
+        without the data, and this may be the last copy. Stop the serving members and inspect every disk before you do
+        anything else.
   - id: stop_at_last_copy
-    finish: { outcome: escalated, message: the member that does not serve holds the newest data }
+    finish: { outcome: escalated, message: the member that is not serving has the newest data }
 
   - id: others_first
     notify:
       channels: [oncall]
       severity: critical
       message: >-
-        Nothing was done to ${{ parameters.member }}: not every other member is known to serve this cluster's tree.
-        Runbook zookeeper_quorum_loss comes first. Expected cluster id '${{ cluster.id }}'; found:
-        ${{ steps.look.results.map(r, r.problem != '' ? [r.target.name, r.problem]
-        : r.serving ? [r.target.name, r.mode, r.cluster_id, string(r.node_count) + ' znodes'] : [r.target.name, 'not serving']) }}
+        No action taken on ${{ parameters.member }}: some other members may not be serving this cluster's data. Run
+        zookeeper_quorum_loss first. Expected cluster id '${{ cluster.id }}'; found: ${{ steps.look.results.map(r,
+        r.problem != '' ? [r.target.name, r.problem] : r.serving ? [r.target.name, r.mode, r.cluster_id,
+        string(r.node_count) + ' znodes'] : [r.target.name, 'not serving']) }}
   - id: stop_for_others
-    finish: { outcome: escalated, message: not every other member serves }
+    finish: { outcome: escalated, message: some other members are not serving }
 
   - id: cannot_tell
     notify:
@@ -202,14 +203,14 @@ steps:
     notify:
       channels: [oncall]
       severity: warning
-      message: "Nothing was done: ${{ parameters.member }} is no member of the ensemble."
+      message: "No action taken: ${{ parameters.member }} is not a member of the ensemble."
   - id: stop_unnamed
     finish: { outcome: failed, message: no such member }
 
   - id: came_back
-    notify: { channels: [oncall], severity: warning, message: "${{ parameters.member }} came back by itself; nothing was done." }
+    notify: { channels: [oncall], severity: warning, message: "${{ parameters.member }} recovered on its own. No action taken." }
   - id: nothing_to_do
-    finish: { outcome: not_needed, message: it came back by itself }
+    finish: { outcome: not_needed, message: the member recovered on its own }
 
   - id: hand_over
     notify:
@@ -221,7 +222,7 @@ steps:
     finish: { outcome: escalated, message: "${{ run.reason }}" }
 
   - id: not_needed
-    finish: { outcome: not_needed, message: the member serves }
+    finish: { outcome: not_needed, message: the member is serving }
 
 on_failure:
   - id: tell_failure

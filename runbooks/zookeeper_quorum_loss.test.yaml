@@ -14,7 +14,7 @@ given:
     stop_member: 1s
     start_broker: 20s
     stop_broker: 10s
-    stop_broker_without_quorum: 10s        # the timelines below count on it; one case has the real duration
+    stop_broker_without_quorum: 10s        # the timelines below rely on this; one case uses the real duration
     catch_up: 20s
     election: 500ms
     command: 500ms
@@ -23,11 +23,11 @@ given:
   start: { at: 10s }
 
 cases:
-  # ── What kind of loss is it? ──
+  # ── Choosing the kind of recovery ──
   - case: the ensemble has its quorum
     expect: { outcome: not_needed, path: [look, route, is_it_the_right_one, not_needed], commands: [], notices: [] }
 
-  - case: a quorum whose outsider cannot be seen is left alone
+  - case: no action is taken if there is a quorum and another member is unreachable
     timeline: [{ at: 1s, cut: zk3 }]
     expect:
       outcome: escalated
@@ -43,7 +43,7 @@ cases:
       reason: "[zk3, not serving, epoch 9]"
       commands: []
 
-  - case: what nobody saw is not a loss
+  - case: no action is taken on an unknown state
     timeline: [{ at: 1s, cut: [zk2, zk3] }]
     expect:
       outcome: escalated
@@ -52,7 +52,7 @@ cases:
       reason: "zk2: timed out"
       notices: [{ severity: critical, says: selfheal run runbooks/zookeeper_hosts_lost.yaml }]
 
-  - case: nobody has data any more
+  - case: no member has data
     timeline: [{ at: 1s, wipe: [zk1, zk2, zk3] }]
     expect: { outcome: escalated, path: [look, route, nothing_to_trust, stop_there], commands: [] }
 
@@ -60,8 +60,8 @@ cases:
     cluster: { zookeeper: 0 }
     expect: { outcome: failed, path: [look, tell_failure] }
 
-  # ── The gentle path ──
-  - case: a loss of thirty seconds starts it
+  # ── Members are down with their data intact ──
+  - case: the trigger fires after thirty seconds without a quorum
     start: on_trigger
     timeline: [{ at: 20s, kill: zk2 }, { at: 40s, kill: zk3 }]
     expect: { outcome: succeeded, path: [look, route, look_once_more, do_they_agree, start_members, ..., done] }
@@ -78,7 +78,7 @@ cases:
       commands: [{ zk2: start zookeeper }, { zk3: start zookeeper }]
       notices: [{ to: oncall, severity: info, says: has its quorum again }]
 
-  - case: the gentle path ends at the first member that does not come back
+  - case: the recovery stops at the first member that does not come back
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     table:
       - row: its command fails three times
@@ -99,32 +99,32 @@ cases:
           commands: [{ zk2: start zookeeper }]
     expect: { outcome: escalated }
 
-  - case: which members are down cannot be told
+  - case: it is unknown which members are down
     timeline: [{ at: 1s, kill: [zk1, zk2] }, { at: 1s, cut: zk3 }]
     expect: { outcome: escalated, path: [look, route, look_once_more, do_they_agree, start_members, hand_over, give_up], commands: [] }
 
-  - case: a disk that says one thing and then another is not trusted
+  - case: a disk with two different readings is not trusted
     durations: { probe: 1s }
     timeline: [{ at: 1s, kill: [zk2, zk3] }]
     table:
-      - row: a majority is no longer sure
+      - row: no majority has intact data in both readings
         timeline: [{ at: 11500ms, wipe: [zk2, zk3] }]
         expect: { path: [look, route, look_once_more, do_they_agree, hand_over, give_up] }
-      - row: one of them falls silent
+      - row: one of them stops responding
         timeline: [{ at: 11500ms, cut: [zk2, zk3] }]
         expect: { path: [look, route, look_once_more, do_they_agree, cannot_tell, stop_here] }
     expect: { outcome: escalated, commands: [] }
 
-  - case: members that run and look for a leader are waited for
+  - case: running members are given time to elect a leader
     timeline: [{ at: 1s, wipe: zk3 }]
     durations: { election: 5m }
     expect:
       outcome: succeeded
       path: [look, route, look_once_more, do_they_agree, start_members, validate_cluster_state, ..., done]
       commands: []
-      notices: [{ severity: info, says: "left out: [zk3]" }]
+      notices: [{ severity: info, says: "still down: [zk3]" }]
 
-  - case: members that find no leader are handed over
+  - case: the run escalates if the members elect no leader
     timeline: [{ at: 1s, wipe: zk3 }]
     durations: { election: 20m }
     expect:
@@ -134,8 +134,8 @@ cases:
       notices: [{ severity: critical, says: "[zk1, not serving]" }]
       ends_after: 10m
 
-  # ── The hard path ──
-  - case: a majority's data is gone, and two people agree
+  # ── A majority has lost its data ──
+  - case: a majority has lost its data, and two approvers agree
     seeds: 8
     durations: { start_member: { min: 1s, max: 20s }, election: { min: 200ms, max: 4s } }
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
@@ -161,7 +161,7 @@ cases:
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     expect: { outcome: succeeded, ends_after: 10m }
 
-  - case: the last holder of data is down, and is started first
+  - case: the last member with data is down, and is started first
     timeline: [{ at: 1s, kill: zk1 }, { at: 1s, wipe: [zk2, zk3] }]
     parameters: { stop_brokers: never }
     expect:
@@ -180,26 +180,26 @@ cases:
   - case: without two approvals nothing is done
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     table:
-      - row: the second person denies
+      - row: the second approver denies
         people: { bo: { answer: deny } }
         expect: { reason: denied by bo }
-      - row: the second person sleeps
+      - row: the second approver does not answer
         people: { bo: { answer: never } }
         expect: { reason: 1 of 2 approvals, ends_after: 15m }
     expect: { outcome: escalated, path: [..., allow_rebuild, hand_over, give_up], commands: [] }
 
-  - case: what was approved must still be so
+  - case: the checks are repeated after the approval
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     table:
-      - row: an empty member was started by somebody else
+      - row: an empty member was started outside the run
         timeline: [{ at: 3m, kill: zk1 }, { at: 3m, start: zk2 }]
         expect: { path: [..., look_again, still_lost, hand_over, give_up] }
-      - row: the holder of the data cannot be seen any more
+      - row: the member with the data becomes unreachable
         timeline: [{ at: 3m, cut: zk1 }]
         expect: { path: [..., look_again, still_lost, cannot_tell, stop_here] }
     expect: { outcome: escalated, commands: [] }
 
-  - case: a command of the hard path that does not do what it should ends it
+  - case: a command of the rebuild that fails or hangs escalates
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 3m, kill: zk1 }]
     table:
       - row: stopping a broker fails
@@ -208,10 +208,10 @@ cases:
       - row: stopping a broker hangs
         commands: [{ on: kafka1, step: stop_kafka_brokers, hangs: always }]
         expect: { path: [..., stop_kafka_brokers, hand_over, give_up] }
-      - row: the copy fails
+      - row: the backup fails
         commands: [{ on: zk1, step: back_up_data, fails: always }]
         expect: { path: [..., back_up_data, hand_over, give_up] }
-      - row: the copy hangs
+      - row: the backup hangs
         commands: [{ on: zk1, step: back_up_data, hangs: always }]
         expect: { path: [..., back_up_data, hand_over, give_up] }
       - row: starting the holder fails
@@ -242,11 +242,11 @@ cases:
       outcome: escalated
       notices: [..., { to: oncall, severity: critical, says: Stopped at }]
 
-  - case: a holder of data is not started beside an empty member that came back
+  - case: a member with data is not started while an empty member is running
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 3m, kill: zk1 }, { at: 4m15s, start: zk2 }]
     expect: { outcome: escalated, path: [..., start_holders, start_holder, hand_over, give_up] }
 
-  - case: the trusted member is seen once, and is gone
+  - case: the trusted member responds once and then crashes
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m32s, kill: zk1 }]
     expect:
       outcome: escalated
@@ -259,21 +259,21 @@ cases:
     timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m33s, kill: zk1 }]
     expect: { outcome: escalated, path: [..., start_empty_members, ..., "start_empty_members[1]/start_empty_member", hand_over, give_up] }
 
-  - case: nobody leads
+  - case: no leader is elected
     timeline: [{ at: 1s, wipe: [zk2, zk3] }]
     durations: { election: 3m }
     expect: { outcome: escalated, path: [..., trusted_member_leads, hand_over, give_up] }
 
-  - case: no further member is started when the holder of the data does not lead
+  - case: no further member is started if the member with the data does not lead
     cluster: { zookeeper: { zk4: {}, zk5: {} } }
     timeline: [{ at: 1s, wipe: [zk2, zk3, zk4, zk5] }, { at: 4m43s, kill: zk1 }]
     expect: { outcome: escalated, path: [..., start_other_members, ..., "start_other_members[1]/start_other_empty_member", hand_over, give_up] }
 
-  - case: an empty member that does not join ends it
+  - case: an empty member that does not join escalates
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 4m42s, hang: zk3 }]
     expect: { outcome: escalated, path: [..., start_other_empty_member, other_member_serves, hand_over, give_up] }
 
-  - case: a quorum that does not hold leaves the brokers as they are
+  - case: the brokers stay stopped if the quorum is lost again
     timeline: [{ at: 1s, wipe: [zk2, zk3] }, { at: 6m, kill: [zk1, zk2] }]
     expect:
       outcome: escalated
@@ -287,4 +287,4 @@ cases:
 
 cannot_be_walked:
   - { step: start_holders, on: skipped, because: the trusted member is always among the holders }
-  - { step: start_empty_members, on: skipped, because: with a quorum of holders the gentle path is taken }
+  - { step: start_empty_members, on: skipped, because: "if a majority has data, the run takes the other branch" }

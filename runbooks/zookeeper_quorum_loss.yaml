@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../schemas/runbook.schema.json
 #
-# A ZooKeeper ensemble has lost its quorum. Nearly always members are merely down, and starting them one at a time is all there is to
-# do. When a majority's data is gone, starting the empty members first would destroy the last copy or fork it, silently: the order below
-# (holder of data first, proved, then the empty ones, one at a time) is what protects it.
+# Restores the quorum of a ZooKeeper ensemble. Usually members are only down, and the runbook starts them one at a time.
+#
+# If a majority has lost its data, starting the empty members first would silently destroy or fork the last copy. The
+# runbook therefore starts and verifies the members with data first, and then the empty ones, one at a time.
 runbook: zookeeper_quorum_loss
 title: Restore a ZooKeeper quorum without losing or forking its data
 severity: critical
@@ -13,19 +14,19 @@ parameters:
     type: enum
     values: [when_data_is_lost, never]
     default: when_data_is_lost
-    description: Brokers serve on with their last metadata while ZooKeeper is away; they are stopped only when data is rebuilt
+    description: When to stop the brokers; they keep serving without ZooKeeper, so by default only while its data is rebuilt
   settle_time:
     type: duration
     default: 2m
-    description: How long the new quorum must hold before brokers are touched
+    description: How long the new quorum must be stable before the brokers are started
   broker_pause:
     type: duration
     default: 30s
-    description: The pause after each broker that was started
+    description: The pause after starting each broker
   backup_folder:
     type: string
     default: /var/backups/selfheal
-    description: Where each surviving member keeps the copy of its data
+    description: The directory in which each surviving member keeps the backup of its data
 
 settings:
   zookeeper_session_timeout: { type: duration, default: 18s, description: "The brokers' zookeeper.session.timeout.ms" }
@@ -36,7 +37,7 @@ targets:
 
 triggers:
   - condition: size(ensemble.filter(n, n.serving)) < quorum(ensemble)
-    for: 30s                               # an election is not a loss
+    for: 30s                               # long enough to ignore an election
     cooldown: 30m
     limit: 2 per 24h
 autonomy: approve
@@ -55,12 +56,12 @@ properties:
 
 steps:
   - id: look
-    title: Look before touching anything
+    title: Read the state and the disk of each member
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 10s
 
   - id: route
-    title: What kind of loss is it?
+    title: Choose the kind of recovery
     choose:
       - when: size(steps.look.results.filter(r, r.target.voter && r.serving)) >= quorum(ensemble)
         next: is_it_the_right_one
@@ -73,12 +74,12 @@ steps:
           && steps.look.results.all(r, r.data == 'lost' || r.data == 'intact')
         next: choose_trusted
       - otherwise: nothing_to_trust
-      - if_unknown: cannot_tell            # what nobody saw is not a loss
+      - if_unknown: cannot_tell            # no action is taken on an unknown state
 
-  # A quorum serves. A member that holds a later epoch than those who serve is the signature of a quorum that formed without the data: the
-  # last copy may be on the member that "will not join". Nobody wipes it; a person is told.
+  # The ensemble has a quorum. If a member outside it has a later epoch, the quorum formed without the data, and that
+  # member may hold the last copy. Escalate, so that the member is not wiped.
   - id: is_it_the_right_one
-    title: Does the quorum that serves hold the newest data?
+    title: Check that the quorum has the newest data
     choose:
       - when: >-
           steps.look.results.exists(r, !r.serving && r.data == 'intact'
@@ -87,11 +88,12 @@ steps:
       - otherwise: not_needed
       - if_unknown: one_is_unseen
 
-  # ── The gentle path: members are down and their data is there. Holders of the newest data first, one at a time, each proved. ──
-  # One wrong answer of one disk would be enough to start an empty member among the first: so each disk is asked twice, and only those that
-  # say the same both times are started.
+  # ── Members are down with their data intact: start them one at a time, newest data first ──
+  #
+  # One wrong reading could start an empty member too early. Each disk is therefore read twice, and a member is started
+  # only if both readings agree.
   - id: look_once_more
-    title: Do the disks say it again?
+    title: Read the disks a second time
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 10s
   - id: do_they_agree
@@ -117,7 +119,7 @@ steps:
         timeout: 1m
         retry: { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
-      - id: member_joins                 # as soon as a majority answers, each member that was started must serve
+      - id: member_joins                 # once a majority responds, each started member must serve
         wait:
           targets: "[node]"
           zookeeper: { ask: [srvr] }
@@ -127,11 +129,12 @@ steps:
     if_failed: hand_over
     next: validate_cluster_state
 
-  # ── The hard path: a majority's data is gone. The five emergency procedures, in the order that keeps the last copy. ──
+  # ── A majority has lost its data: rebuild in five phases, in an order that protects the last copy ──
   - id: choose_trusted
-    title: The member with the newest data, and the members without any
+    title: Select the member with the newest data, and the empty members
     set:
-      # Only voters: an observer's copy cannot make a quorum. Of several with the same history any will do; the lowest name is taken, so that every rehearsal takes the same.
+      # Only voters count, because an observer cannot form a quorum. Ties go to the lowest name, so that the choice is
+      # deterministic.
       trusted: >-
         steps.look.results.filter(r, r.target.voter && r.data == 'intact')
         .sortBy(r, r.target.name).sortBy(r, -r.zxid).sortBy(r, -r.epoch)[0].target
@@ -143,16 +146,16 @@ steps:
       channels: [oncall]
       severity: critical
       message: >-
-        A majority of ${{ cluster.name }} has lost its data: ${{ empty }} are empty. ${{ trusted }} holds the newest copy.
-        Two people are asked before anything is done.
+        A majority of ${{ cluster.name }} has lost its data: ${{ empty }} are empty. ${{ trusted }} has the newest copy.
+        The rebuild needs two approvals.
 
   - id: allow_rebuild
     title: Rebuild the ensemble from the newest copy?
     approve:
       message: |
         A majority of ${{ cluster.name }} has lost its data (${{ empty }}).
-        Trust ${{ trusted }} and rebuild the others from it? The brokers are stopped meanwhile.
-        What each member holds: ${{ steps.look.results.map(r, r.target.name + ': '
+        Rebuild the other members from the data of ${{ trusted }}? The brokers are stopped during the rebuild.
+        Data on each member: ${{ steps.look.results.map(r, r.target.name + ': '
         + (r.data == 'intact' ? 'epoch ' + string(r.epoch) + ', zxid ' + string(r.zxid) : r.data)) }}
       from: [role:sre]
       needed: 2
@@ -161,14 +164,14 @@ steps:
       channels: [oncall]
     if_refused: hand_over
 
-  # An approval can take a quarter of an hour: look again, and stop if the world is no longer what was approved.
+  # The approval can take 15 minutes, so probe again and stop if anything has changed.
   - id: look_again
-    title: Is it still as it was when it was approved?
+    title: Check that nothing changed during the approval
     probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }
     timeout: 10s
   - id: still_lost
     choose:
-      # Should a quorum serve by now, it formed without the holders of the data, or a person healed it: either way a person looks.
+      # If there is a quorum now, it formed without the data or an operator repaired it. Escalate in both cases.
       - when: >-
           holders.all(h, steps.look_again.results.exists(r, r.target == h && r.data == 'intact'))
           && empty.all(e, steps.look_again.results.exists(r, r.target == e && r.data == 'lost' && !r.answered))
@@ -176,7 +179,7 @@ steps:
       - otherwise: hand_over
       - if_unknown: cannot_tell
 
-  # 1. stop_kafka_brokers: here it is right, because they would write into a tree that is being rebuilt.
+  # 1. Stop the brokers, so that they do not write to ZooKeeper during the rebuild.
   - id: stop_kafka_brokers
     title: Stop the brokers, one at a time
     when: parameters.stop_brokers != 'never'
@@ -185,9 +188,9 @@ steps:
     verify: { tcp: { port: broker }, expect: "!result.open" }
     if_failed: hand_over
 
-  # 2. backup_zk_data: every member that still has data keeps a copy, written and read back before anything is started.
+  # 2. Back up and verify the data of every member that has any, before anything is started.
   - id: back_up_data
-    title: Copy the data of every member that still has some
+    title: Back up every member that still has data
     run:
       targets: holders
       script: |
@@ -195,13 +198,13 @@ steps:
         umask 077
         folder="$BACKUP/$NODE-$RUN"
         mkdir -p "$BACKUP"
-        # A copy that was begun and not finished is begun again; a finished one is kept.
+        # An unfinished backup starts over; a finished one is kept.
         if [ ! -e "$folder/complete" ]; then
           rm -rf "$folder"
           mkdir "$folder"
           tar -cf "$folder/data.tar" -C "$DATA" .
           tar -tf "$folder/data.tar" >"$folder/list"
-          # Logs may lie in a folder of their own; a snapshot without the log that covers it cannot be restored.
+          # The logs may be in a separate directory, and a snapshot cannot be restored without its log.
           if [ "$LOGS" != "$DATA" ]; then
             tar -cf "$folder/log.tar" -C "$LOGS" .
             tar -tf "$folder/log.tar" >>"$folder/list"
@@ -225,10 +228,10 @@ steps:
     timeout: 10m
     if_failed: hand_over
 
-  # 3. restore_zk_quorum. First the holder of the newest data answers; only then one empty member, which makes the majority with it;
-  #    only when the trusted member leads, the others. Two empty members that find each other first would elect one of themselves.
+  # 3. Restore the quorum. Start the members with data first, then just enough empty members for a majority. Start the
+  #    rest only after a member with data leads, because two empty members could elect one of themselves.
   - id: start_holders
-    title: Make sure that every holder of data runs, the newest first
+    title: Start every member that has data, newest first
     for_each:
       as: holder
       in: "[trusted] + holders.filter(h, h != trusted)"
@@ -236,22 +239,22 @@ steps:
     steps:
       - id: start_holder
         when: "!holder.answered"
-        # An empty member that came back by itself meanwhile may have made a quorum of empty ones: joining it would destroy the copy.
+        # Empty members that started in the meantime may have formed a quorum. Joining it would destroy the copy.
         require: empty.all(e, !e.answered)
         run: { targets: "[holder]", service: zookeeper, do: start }
         timeout: 1m
         retry: { attempts: 3, backoff: exponential, initial: 2s, max: 30s, jitter: true }
         verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
     if_failed: hand_over
-  # One wrong answer must not be enough: without this member the empty ones would begin a history of their own.
+  # Probe twice: without this member, the empty ones would start a new history.
   - id: trusted_member_answers
-    title: The member with the newest data runs, seen twice
+    title: Confirm twice that the member with the newest data is running
     wait: { targets: "[trusted]", zookeeper: { ask: [srvr] }, until: result.answered, every: 1s, consecutive: 2 }
     timeout: 1m
     if_failed: hand_over
 
   - id: start_empty_members
-    title: Start as many empty members as make a majority with the holders
+    title: Start just enough empty members for a majority
     for_each:
       as: member
       in: empty.slice(0, quorum(ensemble) - size(holders))
@@ -265,7 +268,7 @@ steps:
     if_failed: hand_over
 
   - id: trusted_member_leads
-    title: A holder of the data must lead before any further member starts
+    title: Wait until a member with data leads
     wait:
       targets: holders
       zookeeper: { ask: [srvr] }
@@ -292,9 +295,9 @@ steps:
         timeout: 2m
     if_failed: hand_over
 
-  # 4. validate_cluster_state, on both paths.
+  # 4. Validate the ensemble, after either kind of recovery.
   - id: validate_cluster_state
-    title: One leader, every member that runs serving the same tree
+    title: Check for one leader and the same data on every running member
     wait:
       targets: ensemble
       zookeeper: { ask: [srvr, cluster_id] }
@@ -310,11 +313,11 @@ steps:
 
   # The stopped brokers could not close their sessions. A broker that starts before its old session expires exits with NodeExists.
   - id: settle
-    title: The quorum must hold before brokers are touched
+    title: Let the quorum settle before starting the brokers
     when: steps.stop_kafka_brokers.succeeded
     pause: "[parameters.settle_time, settings.zookeeper_session_timeout + duration('3s')].max()"
 
-  # 5. restart_kafka_brokers
+  # 5. Start the brokers again.
   - id: start_brokers
     title: Start the brokers again, one at a time
     when: steps.stop_kafka_brokers.succeeded
@@ -337,8 +340,8 @@ steps:
       channels: [oncall]
       severity: info
       message: >-
-        ${{ cluster.name }} has its quorum again after ${{ run.elapsed }};
-        left out: ${{ steps.validate_cluster_state.results.filter(r, !r.answered).map(r, r.target) }}
+        ${{ cluster.name }} has its quorum again after ${{ run.elapsed }}. Members still down:
+        ${{ steps.validate_cluster_state.results.filter(r, !r.answered).map(r, r.target) }}
   - id: done
     finish: { outcome: succeeded }
 
@@ -360,11 +363,11 @@ steps:
       channels: [oncall]
       severity: warning
       message: >-
-        ${{ cluster.name }} has its quorum, and nothing was done. But nobody can tell whether a member that does not serve holds newer data
-        than those that do: look at its disk before anybody wipes it.
+        ${{ cluster.name }} has its quorum, so no action was taken. However, a member that is not serving could not be
+        checked, and may have newer data than the others. Inspect its disk before you wipe it.
         ${{ steps.look.results.filter(r, r.problem != '').map(r, r.target.name + ': ' + r.problem) }}
   - id: stop_with_quorum
-    finish: { outcome: escalated, message: the ensemble has its quorum and a member cannot be seen }
+    finish: { outcome: escalated, message: "the ensemble has its quorum, but a member is unreachable" }
 
   - id: nothing_to_trust
     notify:

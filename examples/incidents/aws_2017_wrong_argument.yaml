@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# The parameter is a beginning of names, and nothing says how many servers it may mean.
+# The parameter is a name prefix, and nothing limits the number of matches.
 runbook: restart_service
 parameters:
   node: { type: string }

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# What was checked is acted upon minutes later, when it is no longer so. (AWS DynamoDB, October 2025.) Here: while people think, somebody
-# starts a member with an empty disk, and the one with the data dies.
+# Automation acts on a check that is minutes old and no longer true. (AWS DynamoDB, October 2025.) Here, during the
+# approval, an operator starts a member with an empty disk and the member with the data crashes.
 scenario: aws_2025_stale_check
-title: An old check is acted upon
+title: An action relies on a stale check
 cluster: { name: kafka-prod, zookeeper: 3, brokers: 3, znodes: 4200 }
 timeline:
   - { at: 5s, wipe: [zk2, zk3] }

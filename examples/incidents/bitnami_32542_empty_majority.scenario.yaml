@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Two members are down with empty disks, beside one that holds the data and is down, too. Started together, the empty ones are a majority.
-# (bitnami/charts #32542, and our own laboratory)
+# Two members are down with empty disks, and the member with the data is down too. If they start together, the empty
+# members form a majority. (bitnami/charts #32542, also reproduced in the lab)
 scenario: bitnami_32542_empty_majority
 title: Two empty members are started before the one with the data
 cluster: { name: kafka-prod, zookeeper: 3, brokers: 3, znodes: 4200 }

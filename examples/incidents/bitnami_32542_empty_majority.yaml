@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# What a chart does when it is scaled: everything that should run is started, in the order of its number.
+# Behaves like a scaled Helm chart: starts every member in numerical order.
 runbook: zookeeper_quorum_loss
 targets: { ensemble: { role: zookeeper } }
 steps:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The datacenters do not see one another for 43 seconds. (GitHub, 21 October 2018)
+# The datacenters are partitioned for 43 seconds. (GitHub, 21 October 2018)
 scenario: github_2018_hasty_failover
 title: 43 seconds without the primary
 cluster:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Whoever does not see the primary takes over.
+# Fails over as soon as the primary is unreachable.
 runbook: multi_dc_failover
 targets:
   primary_brokers: { role: kafka_broker, datacenter: us-east-1 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# The parameter is a filter, and a filter that finds nothing is left out.
+# The parameter is a filter, which is ignored if it matches nothing.
 runbook: restart_service
 parameters:
   node: { type: string }

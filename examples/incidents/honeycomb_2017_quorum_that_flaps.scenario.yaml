@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# A partition takes ZooKeeper's quorum at night. It comes back, goes again, and is declared well in between. (Honeycomb, 17 October 2017)
+# A network partition breaks ZooKeeper's quorum at night. The quorum returns, is declared healthy, and is lost again.
+# (Honeycomb, 17 October 2017)
 scenario: honeycomb_2017_quorum_that_flaps
-title: A quorum is declared well the moment it is seen
+title: A flapping quorum is declared healthy too early
 cluster: { name: prod, zookeeper: 3, brokers: 3, partitions: 300 }
 durations: { start_member: 3s, start_broker: 40s, stop_broker: 5s, election: 500ms }
 timeline:

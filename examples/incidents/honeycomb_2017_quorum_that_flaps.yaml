@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# As soon as there is a quorum the brokers are restarted, so that they find it.
+# Restarts the brokers as soon as there is a quorum.
 runbook: zookeeper_quorum_loss
 targets:
   ensemble: { role: zookeeper }

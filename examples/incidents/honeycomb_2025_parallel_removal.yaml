@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Half of the brokers are replaced in one go, as it worked in pre-production with three of them.
+# Replaces half of the brokers at once, which worked with three brokers in pre-production.
 runbook: rolling_restart_kafka
 targets: { brokers: { role: kafka_broker } }
 steps:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# A member's threads are dead while its process lives: it takes connections, and answers nothing. (PagerDuty, 2015)
+# A member's threads have died but its process is alive: it accepts connections and never responds. (PagerDuty, 2015)
 scenario: pagerduty_2015_poison_packet
-title: A process that lives and does not work
+title: A process is alive but does not work
 cluster: { name: prod, zookeeper: 3, brokers: 3 }
 timeline:
   - { at: 20s, hang: zk2 }

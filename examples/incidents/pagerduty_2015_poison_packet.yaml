@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# The port is open, and so the member is well.
+# Treats an open port as healthy.
 runbook: zookeeper_member_lost
 parameters:
   member: { type: string }

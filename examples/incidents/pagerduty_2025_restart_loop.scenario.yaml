@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Every producer that connects costs the brokers memory: one after the other dies, and dies again when it was started.
-# (PagerDuty, 28 August 2025)
+# Every producer that connects uses broker memory. The brokers crash one after another, and crash again after each
+# start. (PagerDuty, 28 August 2025)
 scenario: pagerduty_2025_restart_loop
-title: Brokers die again after each start
+title: Brokers crash again after each start
 cluster: { name: prod, zookeeper: 3, brokers: 5, partitions: 300 }
 durations: { start_broker: 40s, catch_up: 5m }
 timeline:

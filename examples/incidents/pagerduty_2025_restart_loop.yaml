@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# As a service manager does it: what is down is started, again and again.
+# Behaves like a service manager: starts whatever is down, again and again.
 runbook: cascade_failure
 targets: { brokers: { role: kafka_broker } }
 steps:

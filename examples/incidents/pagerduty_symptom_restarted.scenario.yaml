@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The host of one broker has failed. The others report that partitions lack replicas. (PagerDuty, 7 March)
+# The host of one broker has failed, and the others report under-replicated partitions. (PagerDuty, 7 March)
 scenario: pagerduty_symptom_restarted
-title: Those who report a missing broker are restarted
+title: The brokers that report a failure are restarted
 cluster: { name: prod, zookeeper: 3, brokers: 3, partitions: 300 }
 timeline:
   - { at: 20s, kill: kafka2 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Whoever has under-replicated partitions is restarted.
+# Restarts every broker that reports under-replicated partitions.
 runbook: under_replicated_partitions
 targets: { brokers: { role: kafka_broker } }
 steps:

@@ -1,13 +1,1 @@
-# yaml-language-server: $schema=../../schemas/runbook.schema.json
-#
-# The datacenter is gone, so the other one takes over.
-runbook: multi_dc_failover
-targets:
-  control: { role: failover_control }
-steps:
-  - id: take_over
-    run: { targets: control, command: [/opt/failover/promote, us-west-2], effect: promotes }
-    timeout: 5m
-  - id: switch
-    run: { targets: control, command: [/opt/failover/switch, producers, us-west-2, "100"], effect: changes }
-    timeout: 5m
+failover_data_loss.yaml

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# A broker restarts by itself, which takes two minutes. To whoever looks once it is dead. (Slack, 22 February 2022)
+# A broker restarts on its own, which takes two minutes. A single probe reports it as down. (Slack, 22 February 2022)
 scenario: slack_2022_gone_or_restarting
-title: What restarts is taken for dead
+title: A restarting broker is mistaken for a dead one
 cluster: { name: kafka-prod, zookeeper: 3, brokers: 3, partitions: 60 }
 durations: { start_broker: 100s, stop_broker: 5s, catch_up: 30s, session: 0s }   # a planned restart closes its session
 timeline:

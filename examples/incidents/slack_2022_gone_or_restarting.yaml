@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Who does not answer is restarted.
+# Restarts every broker that does not respond.
 runbook: under_replicated_partitions
 targets: { brokers: { role: kafka_broker } }
 steps:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Each reconciliation takes up the next node, whatever became of the last.
+# Each reconciliation moves on to the next node, even if the last one failed.
 runbook: rolling_restart_zookeeper
 targets: { ensemble: { role: zookeeper } }
 steps:

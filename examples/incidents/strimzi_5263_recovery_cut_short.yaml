@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# A liveness probe: what does not take connections within two minutes is restarted.
+# Behaves like a liveness probe: restarts a broker that does not accept connections within two minutes.
 runbook: under_replicated_partitions
 targets: { brokers: { role: kafka_broker } }
 steps:

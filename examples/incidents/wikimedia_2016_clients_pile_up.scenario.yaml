@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# A broker is restarted as it should be. Clients without a timeout pile up on it, and the API goes down. (Wikimedia, 28 January 2016)
+# A broker is restarted correctly, but clients without a timeout pile up on it and the API goes down. (Wikimedia, 28
+# January 2016)
 scenario: wikimedia_2016_clients_pile_up
-title: A roll goes on while clients suffer
+title: A rolling restart continues while clients fail
 cluster: { name: kafka-prod, zookeeper: 3, brokers: 4 }
 answers:
   - { ssh: canary }

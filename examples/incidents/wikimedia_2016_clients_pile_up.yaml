@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# By the book, as far as brokers go.
+# Checks the brokers correctly, but not the clients.
 runbook: rolling_restart_kafka
 parameters:
   canary: { type: string, default: "" }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# As configuration management does it: the service is restarted wherever its file has changed.
+# Behaves like configuration management: restarts the service wherever its file has changed.
 runbook: rolling_restart_zookeeper
 targets: { ensemble: { role: zookeeper } }
 steps:

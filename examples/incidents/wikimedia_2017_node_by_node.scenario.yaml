@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# New connections between the nodes are blocked by a firewall, and nobody has noticed, since the old ones still hold. A node that is restarted
-# does not come back to its quorum. (Wikimedia, 31 August 2017)
+# A firewall blocks new connections between the nodes. This goes unnoticed, because existing connections still work. A
+# restarted node cannot rejoin its quorum. (Wikimedia, 31 August 2017)
 scenario: wikimedia_2017_node_by_node
 title: Restarted nodes cannot rejoin, and the next one is restarted
 cluster: { name: main-codfw, zookeeper: 3, brokers: 3 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# One after the other, and each service is active again when the next one is restarted.
+# Restarts one node at a time, and checks only that its service is active.
 runbook: rolling_restart_zookeeper
 targets: { ensemble: { role: zookeeper } }
 steps:

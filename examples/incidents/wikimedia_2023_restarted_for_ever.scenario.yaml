@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# A mirror dies again a moment after each start. (Wikimedia, 27 September 2023)
+# A mirror crashes shortly after each start. (Wikimedia, 27 September 2023)
 scenario: wikimedia_2023_restarted_for_ever
-title: What crashes is restarted for ever
+title: A crashing service is restarted forever
 cluster:
   name: kafka-main
   brokers: 3

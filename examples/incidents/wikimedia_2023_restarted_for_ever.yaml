@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/runbook.schema.json
 #
-# Restart=always.
+# Behaves like systemd's Restart=always.
 runbook: consumer_lag
 parameters:
   group: { type: string }

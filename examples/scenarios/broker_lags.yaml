@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# All brokers serve, and every partition that lacks a replica lacks the one on broker 2. Whoever is asked agrees after two minutes; what
-# was ill about the broker is over with its restart.
+# All brokers are serving, and broker 2 is out of sync in every under-replicated partition. The approval arrives after
+# two minutes, and the restart fixes the broker.
 scenario: broker_lags
-title: A broker serves, and no longer keeps up with the others
+title: A broker is serving but falls behind the others
 
 cluster:
   name: kafka-prod
@@ -13,7 +13,7 @@ cluster:
 answers:
   - { kafka: { under_replicated: 31, offline: 0 } }
   - { kafka: { under_replicated: 0, offline: 0 }, from: 12m }
-  - { ssh: missed-by-all, stdout: "broker 2 is missed by 31 of 31 partitions\n2\n" }
+  - { ssh: missed-by-all, stdout: "broker 2 is out of sync in 31 of 31 partitions\n2\n" }
 
 people:
   ada: { roles: [sre], answer: grant, after: 2m }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# One broker of four is down, and the three others complain about partitions that miss it. They are left alone, and it is started.
+# One of four brokers is down, and the other three report under-replicated partitions. Only the down broker is started.
 scenario: broker_missed
-title: Partitions lack replicas because one broker is down
+title: Partitions are under-replicated because one broker is down
 
 cluster:
   name: kafka-prod

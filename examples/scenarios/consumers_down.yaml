@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Nobody is in the group, because its two processes are down. They are started, and it catches up.
+# The group is empty because both of its processes are down. They are started, and the group catches up.
 scenario: consumers_down
-title: A consumer group is behind because its processes are down
+title: A consumer group lags because its processes are down
 
 cluster:
   name: kafka-prod

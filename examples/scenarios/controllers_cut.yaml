@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Two of three controllers cannot be reached by anybody. They may have a leader that brokers follow: nothing is done.
+# Two of three controllers are unreachable. They may still have a leader, so no action is taken.
 scenario: controllers_cut
-title: A majority of the KRaft controllers is cut off
+title: A majority of the KRaft controllers is unreachable
 
 cluster:
   name: kafka-prod

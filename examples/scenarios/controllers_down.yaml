@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Two of three controllers are down, and their logs are there. They are started, the one with the newer log first.
+# Two of three controllers are down with their logs intact. They are started, newest log first.
 scenario: controllers_down
-title: A majority of the KRaft controllers is down, with their logs
+title: A majority of the KRaft controllers is down, with intact logs
 
 cluster:
   name: kafka-prod

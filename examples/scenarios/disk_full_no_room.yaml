@@ -3,7 +3,7 @@
 # As disk_full_reserve, but there is no reserve. No records are deleted, because retention frees nothing on a stopped broker, and the broker
 # is not started, because it would stop again.
 scenario: disk_full_no_room
-title: A broker's disk is full, and nothing may be let go
+title: A broker's disk is full, and no space can be freed
 
 cluster:
   name: kafka-prod

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As disk_full_reserve, but there is no reserve and the broker still runs. A topic was named, and its owner agrees that its oldest records go.
+# Like disk_full_reserve, but there is no reserve and the broker is still running. 'topic' is set, and its owner
+# approves the deletion of its oldest records.
 scenario: disk_full_records_go
-title: A broker's disk is full, and the owner of a topic lets records go
+title: A broker's disk is full, and a topic's owner approves deleting records
 
 cluster:
   name: kafka-prod

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The disk of one broker is full, and the broker has stopped. Its reserve makes room, and it is started when there is some.
+# The disk of one broker is full, and the broker has stopped. Deleting the reserve file frees enough space to start it.
 scenario: disk_full_reserve
 title: A broker's disk is full, and its reserve is enough
 

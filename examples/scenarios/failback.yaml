@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The primary datacenter is repaired. It holds records that were never mirrored: the CTO agrees that they are exported and given up. After
-# five hours everything is copied back, and at a quiet moment the clients move.
+# The primary datacenter is repaired. It holds records that were never mirrored, and the CTO approves exporting and
+# overwriting them. Copying back takes five hours, and then the clients move.
 scenario: failback
 title: A repaired datacenter becomes the primary again
 
@@ -20,7 +20,7 @@ cluster:
     control1: { roles: [failover_control], datacenter: us-central-1 }
 
 answers:
-  # To the simulator all brokers are one cluster; here they are two, and both are well.
+  # The simulator treats all brokers as one cluster. These answers describe two healthy clusters.
   - { kafka: { under_replicated: 0, offline: 0 } }
   - { ssh: can-reach }
   - { ssh: [is-fenced, us-east-1] }

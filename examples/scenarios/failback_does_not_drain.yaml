@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As failback, but the last records do not arrive while producers stand still: after ten minutes producers go on where they were.
+# Like failback, but the last records do not arrive while producers are paused. After ten minutes, producers resume in
+# the secondary.
 scenario: failback_does_not_drain
-title: A failback is broken off because records keep missing
+title: A failback is rolled back because the copy does not finish
 
 cluster:
   name: kafka-prod
@@ -19,7 +20,7 @@ cluster:
     control1: { roles: [failover_control], datacenter: us-central-1 }
 
 answers:
-  # To the simulator all brokers are one cluster; here they are two, and both are well.
+  # The simulator treats all brokers as one cluster. These answers describe two healthy clusters.
   - { kafka: { under_replicated: 0, offline: 0 } }
   - { ssh: can-reach }
   - { ssh: [is-fenced, us-east-1] }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Somebody has let writers back to the repaired datacenter. Copying over what they write would lose it: nothing is begun.
+# The repaired datacenter was unfenced. Copying back would overwrite its new records, so the failback does not start.
 scenario: failback_unfenced
-title: A failback is refused because the old primary takes writes
+title: A failback is refused because the old primary accepts writes
 
 cluster:
   name: kafka-prod
@@ -19,7 +19,7 @@ cluster:
     control1: { roles: [failover_control], datacenter: us-central-1 }
 
 answers:
-  # To the simulator all brokers are one cluster; here they are two, and both are well.
+  # The simulator treats all brokers as one cluster. These answers describe two healthy clusters.
   - { kafka: { under_replicated: 0, offline: 0 } }
   - { ssh: can-reach }
   - { ssh: [is-fenced, us-east-1] }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As failover_isolated, but consumers are an hour and a half behind: the VP of engineering is asked, and they are moved in shares.
+# Like failover_isolated, but consumers are 90 minutes behind. The VP of engineering approves, and they move in stages.
 scenario: failover_consumer_lag
-title: A datacenter is cut off for good, and consumers are far behind
+title: A datacenter stays isolated, and consumers are far behind
 
 cluster:
   name: kafka-prod

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As failover_isolated, but the mirror was behind: a failover loses records. Only the CTO may agree to that, and does.
+# Like failover_isolated, but the mirror was behind, so a failover loses records. The CTO approves.
 scenario: failover_data_loss
-title: A datacenter is cut off for good, and not everything of it is mirrored
+title: A datacenter stays isolated, and some records are not mirrored
 
 cluster:
   name: kafka-prod

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The primary datacenter stays away for more than five minutes, and everything of it is mirrored: whoever is on call is asked, the
-# primary is fenced, and the secondary takes over.
+# The primary datacenter is unreachable for more than five minutes, and all records are mirrored. The on-call engineer
+# approves, the primary is fenced, and the secondary takes over.
 scenario: failover_isolated
-title: A datacenter is cut off for good, and everything of it is mirrored
+title: A datacenter stays isolated, and all records are mirrored
 
 cluster:
   name: kafka-prod
@@ -25,7 +25,7 @@ answers:
   - { ssh: can-reach, exit_status: 0 }
   - { ssh: can-reach, from: 30s, exit_status: 1 }
   - { ssh: would-lose, exit_status: 0 }
-  # To the simulator all brokers are one cluster; those of the secondary datacenter are one of their own.
+  # The simulator treats all brokers as one cluster. This answer describes the secondary datacenter's own cluster.
   - { kafka: { under_replicated: 0, offline: 0, lag_seconds: 12 }, on: [kafka3, kafka4] }
   - { ssh: [lock, held] }                  # exit status 0
   - { ssh: is-fenced }

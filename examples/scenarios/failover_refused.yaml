@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As failover_isolated, but nobody who may agree answers within a quarter of an hour. Silence means no: nothing is promoted.
+# Like failover_isolated, but no approver answers within 15 minutes. The timeout counts as a refusal, so nothing is
+# promoted.
 scenario: failover_refused
-title: A datacenter is cut off for good, and nobody answers
+title: A datacenter stays isolated, and the approval times out
 
 cluster:
   name: kafka-prod

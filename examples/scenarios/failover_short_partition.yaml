@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The primary datacenter cannot be reached, and is back before five minutes are over: it is watched, and nothing is done.
+# The primary datacenter is unreachable, but returns within five minutes. No action is taken.
 scenario: failover_short_partition
-title: A datacenter is cut off for less than five minutes
+title: A datacenter is isolated for less than five minutes
 
 cluster:
   name: kafka-prod

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The hosts of zk2 and zk3 have failed for good. The configuration already lists them as retired, and zk4 and zk5 as their replacements.
+# The hosts of zk2 and zk3 have failed permanently. The configuration already lists them as retired, and zk4 and zk5 as
+# their replacements.
 scenario: hosts_lost
 title: Two of three ZooKeeper hosts are gone, and two empty hosts replace them
 

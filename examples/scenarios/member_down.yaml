@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# One member of three is down, with its data. The first attempt to start it fails.
+# One of three members is down with its data intact. The first attempt to start it fails.
 scenario: member_down
-title: One member is down, the others serve
+title: One member is down, and the others are serving
 
 cluster:
   name: kafka-prod

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# One member of three has lost its disk and is down; the other two serve. It may start empty: whoever leads has the data.
+# One of three members is down with an empty disk. It is safe to start, because the leader has the data.
 scenario: member_wiped
-title: One member has lost its data, the others serve
+title: One member has lost its data, and the others are serving
 
 cluster:
   name: kafka-prod

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Two of three members cannot be reached by anybody. They may be well and serve others: what nobody saw is not a loss.
+# Two of three members are unreachable. They may still be serving clients, so their state is unknown.
 scenario: quorum_cut
-title: Two of three members are cut off
+title: Two of three members are unreachable
 
 cluster:
   name: kafka-prod
@@ -14,6 +14,6 @@ timeline:
   - { at: 20s, cut: [zk2, zk3] }
 
 monitors: { every: 15s, down_after: 1 }
-# No trigger fires on what is unknown, so a person starts the runbook.
+# No trigger fires on an unknown state, so an operator starts the runbook.
 start: { at: 2m }
 until: 2h

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Two of three members have lost their disks and are down. The third still has everything. Two people must agree before it is trusted.
+# Two of three members are down with empty disks. The third has all the data. A rebuild from it needs two approvals.
 scenario: quorum_data_lost
 title: A majority of the ensemble has lost its data
 

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# As quorum_data_lost, but only one of the two people that are needed wakes up. Silence means no, and nothing is done.
+# Like quorum_data_lost, but only one of the two approvers answers. The timeout counts as a refusal, so no action is
+# taken.
 scenario: quorum_data_lost_nobody_answers
-title: A majority has lost its data, and one of the two people asked sleeps
+title: A majority has lost its data, and one of two approvers does not answer
 
 cluster:
   name: kafka-prod

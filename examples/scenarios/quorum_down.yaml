@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# What nearly every loss of a quorum is: members are down, and their data is there. One of them does not start at the first attempt.
+# The usual kind of quorum loss: members are down with their data intact. One of them fails to start at the first
+# attempt.
 scenario: quorum_down
 title: Two of three members are down, and their data is intact
 

@@ -1,9 +1,10 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The whole story of the engine that watches: it looks, a trigger fires, people are asked, the quorum is healed. When it is lost again ten minutes later,
-# the runbook rests until its cool-down is over, which is said at once; then people are asked again.
+# Simulates the daemon: it monitors the ensemble, a trigger fires, an operator approves, and the quorum is restored. The
+# quorum is lost again ten minutes later. The daemon reports that the runbook is in its cooldown, and asks again when
+# the cooldown ends.
 scenario: quorum_down_watched
-title: A quorum is lost, healed, and lost again within the cool-down
+title: A quorum is lost, restored, and lost again within the cooldown
 
 cluster:
   name: kafka-prod

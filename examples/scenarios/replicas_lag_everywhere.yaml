@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# All brokers serve, and partitions lack replicas here and there: that is no broker's fault, and no broker is restarted.
+# All brokers are serving, and replicas are out of sync on several of them. No single broker is the cause, so none is
+# restarted.
 scenario: replicas_lag_everywhere
 title: Replicas lag on several brokers at once
 

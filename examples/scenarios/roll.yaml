@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Nothing is wrong: five members serve, and each of them is to be restarted.
+# A healthy ensemble of five members, each of which is restarted.
 scenario: roll
-title: An ensemble of five is rolled while it serves
+title: A rolling restart of a healthy ensemble of five
 
 cluster:
   name: kafka-prod

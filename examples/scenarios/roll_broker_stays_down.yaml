@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The third of four brokers does not survive its restart: the roll ends there, and the controller is not touched.
+# The third of four brokers does not come back after its restart. The run stops there, and the controller is not
+# restarted.
 scenario: roll_broker_stays_down
 title: A broker does not come back from its restart
 

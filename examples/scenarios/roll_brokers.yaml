@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# Nothing is wrong: four brokers serve, nobody moves partitions, and each broker is to be restarted.
+# Four healthy brokers with no reassignment in progress, each of which is restarted.
 scenario: roll_brokers
-title: Four brokers are rolled while they serve
+title: A rolling restart of four healthy brokers
 
 cluster:
   name: kafka-prod
@@ -10,7 +10,7 @@ cluster:
   brokers: 4
 
 durations:
-  start_broker: { min: 20s, max: 4m }      # some of them have much to read
+  start_broker: { min: 20s, max: 4m }      # log loading time varies
   catch_up: { min: 10s, max: 3m }
 
 start: { at: 10s }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../schemas/scenario.schema.json
 #
-# The second member that is restarted does not come back: the roll ends there.
+# The second member does not come back after its restart. The run stops there.
 scenario: roll_member_stays_down
-title: A member does not survive its restart
+title: A member does not come back from its restart
 
 cluster:
   name: kafka-prod
