@@ -88,7 +88,7 @@ package final class CurlTransfer: Sendable {
     ) async throws(TransferError) -> TLSHandshake.End {
         let work = Transfer.Work.handshake(handshake, proving: isProving)
         let answer = try await self.finish(Transfer(work, to: handshake.target(), timeout: handshake.timeout))
-        return answer.handshake ?? .noTLS("the handshake ended without a word")
+        return answer.handshake ?? .noTLS("the handshake ended without a response")
     }
 
     private func finish(_ transfer: Transfer) async throws(TransferError) -> Answer {

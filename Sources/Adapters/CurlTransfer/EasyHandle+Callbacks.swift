@@ -47,7 +47,7 @@ extension EasyHandle {
                 let room = self.received.bodyLimit - self.received.body.count
                 unsafe self.received.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[..<room]))
             } else {
-                self.received.excess = "an answer of more than \(self.received.bodyLimit) bytes"
+                self.received.excess = "a response of more than \(self.received.bodyLimit) bytes"
             }
             return false
         }

@@ -74,19 +74,19 @@ extension HTTPRequest {
                 host: target.origin
             )
         }
-        guard Self.isToken(self.method) else { throw refuse("its method holds something other than letters") }
+        guard Self.isToken(self.method) else { throw refuse("its method must contain only letters") }
         guard self.headers.count <= Self.headerCountLimit else {
             throw refuse("\(self.headers.count) headers exceed \(Self.headerCountLimit)")
         }
         for header in self.headers {
             guard Self.isToken(header.name) else {
-                throw refuse("a header's name is empty or holds a forbidden character")
+                throw refuse("a header name is empty or contains a forbidden character")
             }
             guard !header.value.utf8.contains(where: { ($0 < 0x20 && $0 != 0x09) || $0 == 0x7f }) else {
-                throw refuse("the value of header '\(header.name)' holds a line break or control character")
+                throw refuse("the value of header '\(header.name)' contains a line break or control character")
             }
             if ["content-length", "transfer-encoding"].contains(header.name.lowercased()) {
-                throw refuse("header '\(header.name)' follows from the body; leave it out")
+                throw refuse("header '\(header.name)' is set automatically; remove it")
             }
         }
     }

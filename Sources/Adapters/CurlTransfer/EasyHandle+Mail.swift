@@ -74,7 +74,7 @@ extension MailEnvelope {
             TransferError(code, "the mail for \(origin) cannot be sent: \(problem)", host: origin)
         }
         guard target.secrets.isEmpty else {
-            throw refuse("its URL holds a user or password; give them as credentials", .badURL)
+            throw refuse("its URL contains a user or password; configure them as credentials", .badURL)
         }
         guard !self.recipients.isEmpty else { throw refuse("it has no recipient") }
         guard self.recipients.count <= Self.recipientLimit else {
@@ -92,7 +92,7 @@ extension MailEnvelope {
         if let problem = Self.lineProblem(in: self.message) { throw refuse(problem) }
         let isLocal = try self.proxyTarget() == nil && target.isLoopback
         if self.credentials != nil, target.scheme == "smtp", self.requireTLS != .required, !isLocal {
-            throw refuse("user and password could travel unencrypted; require TLS or use smtps://", .tlsFailed)
+            throw refuse("the user and password could be sent unencrypted; require TLS or use smtps://", .tlsFailed)
         }
     }
 
@@ -112,9 +112,9 @@ extension MailEnvelope {
         var previous: UInt8 = 0
         for byte in message {
             if (byte == lineFeed) != (previous == carriageReturn) {
-                return "its text holds a CR or LF that is no part of a CRLF"
+                return "its text contains a CR or LF that is not part of a CRLF"
             }
-            if byte == 0 { return "its text holds a NUL byte; encode the body" }
+            if byte == 0 { return "its text contains a NUL byte; encode the body" }
             length = byte == lineFeed ? 0 : length + 1
             // The CR was counted too.
             if length > Self.lineLimit + 1 { return "a line exceeds \(Self.lineLimit) bytes; encode the body" }

@@ -205,7 +205,7 @@ extension EasyHandle {
     func setupFailure() -> TransferError {
         TransferError(
             .other,
-            "libcurl refuses to prepare the transfer: \(unsafe String(cString: curl_easy_strerror(self.setup)))",
+            "libcurl cannot prepare the transfer: \(unsafe String(cString: curl_easy_strerror(self.setup)))",
             host: self.transfer?.target.origin ?? ""
         )
     }

@@ -95,10 +95,10 @@ package final class TLSConnection: Sendable {
             case .met:
                 self.parked.withLock { $0 = Parked(handle: handle) }
                 return .success([])
-            case .distrusted(let text): return .failure(self.unmet("is not who it should be (\(text))"))
+            case .distrusted(let text): return .failure(self.unmet("failed certificate verification (\(text))"))
             case .alerted(let text): return .failure(self.unmet("ended the handshake (\(text))"))
             case .noTLS(let text): return .failure(self.unmet("does not speak TLS (\(text))"))
-            case nil: return .failure(self.unmet("ended the handshake without a word"))
+            case nil: return .failure(self.unmet("closed the connection during the handshake"))
             }
         }
     }
@@ -156,7 +156,7 @@ package final class TLSConnection: Sendable {
         guard deadline > .now else {
             return TransferError(
                 .timedOut,
-                "\(origin) gave no complete answer in time",
+                "\(origin) did not send a complete response in time",
                 host: origin,
                 isRetriable: true
             )
@@ -174,7 +174,7 @@ package final class TLSConnection: Sendable {
         let origin = self.transfer.target.origin
         return TransferError(
             .connectionLost,
-            "the connection to \(origin) is lost: \(reason)",
+            "the connection to \(origin) was lost: \(reason)",
             host: origin,
             isRetriable: true,
             requestMayHaveArrived: true

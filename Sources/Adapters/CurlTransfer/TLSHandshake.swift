@@ -80,7 +80,7 @@ package struct TLSHandshake: Hashable, Sendable {
             text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !#"/?#@[]\,"#.utf8.contains($0) }
         }
         guard isPlain else {
-            throw TransferError(.badURL, "a host to shake hands with holds a character that no host has")
+            throw TransferError(.badURL, "the TLS host name contains an invalid character")
         }
         return try TransferTarget(self.url, schemes: ["https"])
     }

@@ -45,47 +45,48 @@ extension TransferError {
             message = "\(place) refused the connection; check that something listens there"
         case CURLE_COULDNT_CONNECT where [EHOSTUNREACH, ENETUNREACH, ETIMEDOUT, ENETDOWN].contains(failure.systemError):
             (code, isRetriable) = (.unreachable, true)
-            message = "the network does not carry anything to \(place) (\(words)); check the way there"
+            message = "\(place) is unreachable (\(words)); check the network route"
         case CURLE_COULDNT_CONNECT where failure.systemError == ENOENT:
             (code, isRetriable) = (.refused, true)
             message = "cannot connect to \(place) (\(words)); check that the socket exists"
         // libcurl also reports local failures this way, such as no free port or no file descriptor.
         case CURLE_COULDNT_CONNECT:
             (code, isRetriable) = (.unreachable, true)
-            message = "cannot connect to \(place) (\(words)); check the address and the way there"
+            message = "cannot connect to \(place) (\(words)); check the address and the network route"
         case CURLE_COULDNT_RESOLVE_HOST:
             (code, isRetriable) = (.nameNotFound, true)
             message = "the name in \(origin) cannot be resolved; check its spelling and the resolver"
         case CURLE_OPERATION_TIMEDOUT where failure.transfer.isSent:
             (code, isRetriable) = (.timedOut, true)
-            message = "\(place) took the request and gave no complete answer in time (\(words))"
+            message = "\(place) accepted the request but did not send a complete response in time (\(words))"
         case CURLE_OPERATION_TIMEDOUT:
             (code, isRetriable) = (.timedOut, true)
-            message = "\(place) did not get ready in time (\(words)); check the address, a firewall, and its load"
+            message =
+                "the connection to \(place) timed out (\(words)); check the address, firewalls and the server's load"
         case CURLE_USE_SSL_FAILED:
             code = .tlsFailed
             message =
-                "\(place) does not offer the encryption that is required; "
-                + "let it offer STARTTLS, use smtps://, or allow plain text"
+                "\(place) does not offer the required encryption; enable STARTTLS on the server, use "
+                + "smtps://, or allow plain text"
         case CURLE_SSL_CACERT_BADFILE:
             code = .tlsFailed
-            message = "the file of trusted authorities for \(origin) cannot be read (\(words)); check its path and form"
+            message = "the CA file for \(origin) cannot be read (\(words)); check its path and format"
         case CURLE_PEER_FAILED_VERIFICATION:
             code = .tlsFailed
-            message = "\(place) is not who it should be (\(words)); check its certificate and the trusted authorities"
+            message = "\(place) failed certificate verification (\(words)); check its certificate and the trusted CAs"
         case CURLE_SSL_CONNECT_ERROR:
             // A connection that is cut in the middle of the handshake ends here too, and may do better next time.
             (code, isRetriable) = (.tlsFailed, true)
-            message = "no encrypted connection to \(place) (\(words)); check that it speaks TLS on this port"
+            message = "the TLS connection to \(place) failed (\(words)); check that this port uses TLS"
         case CURLE_LOGIN_DENIED:
             code = .authenticationFailed
-            message = "\(place) did not accept user and password\(failure.replyText); check the credentials"
+            message = "\(place) rejected the user and password\(failure.replyText); check the credentials"
         case CURLE_SEND_ERROR, CURLE_RECV_ERROR, CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE:
             (code, isRetriable) = (.connectionLost, true)
-            message = "\(place) closed the connection before it had answered (\(words)); look at its log"
+            message = "\(place) closed the connection before it responded (\(words)); check its log"
         case CURLE_WRITE_ERROR where failure.excess != nil:
             code = .tooLarge
-            message = "\(place) sent \(failure.excess ?? "too much"); ask for less or raise the limit"
+            message = "\(place) sent \(failure.excess ?? "too much"); request less data or raise the limit"
         case CURLE_URL_MALFORMAT:
             code = .badURL
             message = "the URL for \(origin) cannot be used (\(words))"
@@ -111,7 +112,7 @@ extension TransferError {
     private static func rejection(_ reply: MailReceipt.Reply, of failure: CurlFailure) -> (Code, String, Bool) {
         let text = failure.replyText
         if failure.result == CURLE_LOGIN_DENIED, reply.code >= 500 {
-            let message = "\(failure.place) did not accept user and password\(text); check the credentials"
+            let message = "\(failure.place) rejected the user and password\(text); check the credentials"
             return (.authenticationFailed, message, false)
         }
         let isTemporary = reply.code < 500

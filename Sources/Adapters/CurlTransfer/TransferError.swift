@@ -86,7 +86,7 @@ extension TransferError {
     static func overloaded(_ host: String, waiting: Int) -> Self {
         Self(
             .overloaded,
-            "\(waiting) transfers are waiting already; the one to \(host) was not started",
+            "the transfer to \(host) was not started: \(waiting) transfers are already waiting",
             host: host,
             isRetriable: true
         )
@@ -95,7 +95,7 @@ extension TransferError {
     static func overloaded(_ host: String, underWay: Int) -> Self {
         Self(
             .overloaded,
-            "\(underWay) mails are under way already; the one to \(host) was not started",
+            "the mail to \(host) was not sent: \(underWay) mails are already in progress",
             host: host,
             isRetriable: true
         )
@@ -108,7 +108,7 @@ extension TransferError {
     static func waitedTooLong(_ host: String) -> Self {
         Self(
             .timedOut,
-            "the transfer to \(host) found no free place in its time; too many others are under way",
+            "the transfer to \(host) timed out in the queue, because too many others are in progress",
             host: host,
             isRetriable: true
         )

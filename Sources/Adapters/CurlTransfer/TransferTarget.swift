@@ -24,17 +24,17 @@ struct TransferTarget: Hashable, Sendable {
         }
         // curl would stop reading at a NUL and turn a line break into a second header line.
         guard !url.utf8.contains(where: { $0 <= 0x20 || $0 == 0x7f }) else {
-            throw TransferError(.badURL, "a URL holds a space or control character; encode it as %20 or remove it")
+            throw TransferError(.badURL, "the URL contains a space or control character; encode it as %20 or remove it")
         }
         guard let parts = URLParts(url) else {
-            throw TransferError(.badURL, "a URL cannot be read; write \(expected) and a host")
+            throw TransferError(.badURL, "the URL is invalid; write \(expected) and a host")
         }
         guard let scheme = parts[CURLUPART_SCHEME], schemes.contains(scheme) else {
             let found = parts[CURLUPART_SCHEME].map { "'\($0)'" } ?? "no scheme"
-            throw TransferError(.badURL, "a URL has \(found); write \(expected)")
+            throw TransferError(.badURL, "the URL has \(found); write \(expected)")
         }
         guard let host = parts[CURLUPART_HOST], !host.isEmpty else {
-            throw TransferError(.badURL, "a URL names no host; write \(expected) and a host")
+            throw TransferError(.badURL, "the URL has no host; write \(expected) and a host")
         }
         self.scheme = scheme
         self.host = host

@@ -44,7 +44,7 @@ package final class CurlRequestRunner: RequestRunner {
         switch act.repeating {
         case .never:
             return CommandReport(
-                .inDoubt(reason: "it was being sent when the engine ended, and a request leaves no receipt")
+                .inDoubt(reason: "the engine stopped while sending it, and a request leaves no receipt")
             )
         case .guarded, .safe: return await self.perform(act, isRepeated: true)
         }
@@ -62,7 +62,7 @@ package final class CurlRequestRunner: RequestRunner {
     /// What was sent in an earlier life already (*repeated*) is not made unsent by a failure to send it now.
     private func perform(_ act: Action, isRepeated: Bool) async -> CommandReport {
         guard case .request(let request) = act.command else {
-            return CommandReport(.notSent(reason: "it is no request"))
+            return CommandReport(.notSent(reason: "it is not a request"))
         }
         var http = Self.http(request, of: act)
         let used: [Secret<String>]

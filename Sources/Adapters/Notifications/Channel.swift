@@ -62,7 +62,7 @@ extension ChannelFailure {
         let words = Self.words(of: response, without: secrets)
         let retryAfter = response.retryAfter(at: unixSeconds)
         self.init(
-            message: "\(host) answered \(response.status)\(words); \(Self.cure(for: response.status))",
+            message: "\(host) responded with \(response.status)\(words); \(Self.cure(for: response.status))",
             isRetriable: Self.isTemporary(response.status),
             retryAfter: retryAfter,
             isRateLimit: response.status == 429 || retryAfter != nil
@@ -82,7 +82,7 @@ extension ChannelFailure {
         case 401, 403: "check the token or the URL"
         case 407: "check the user and password in 'proxy'"
         case 404, 410: "check the URL; the receiver may have been removed"
-        case 408, 425, 429, 500...599: "it may take the notice later"
+        case 408, 425, 429, 500...599: "it may accept the notification later"
         default: "check what the receiver expects"
         }
     }

@@ -69,7 +69,7 @@ package struct ChannelNotifier: Notifier {
             case .delivered: Delivery(channel: report.channel, failure: nil, warning: report.remark)
             case .failed(let reason): Delivery(channel: report.channel, failure: reason)
             case .unknownChannel:
-                Delivery(channel: report.channel, failure: "the configuration has no channel of that name")
+                Delivery(channel: report.channel, failure: "the configuration has no channel with that name")
             }
         }
     }

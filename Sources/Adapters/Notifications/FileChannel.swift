@@ -56,7 +56,7 @@ struct FileChannel: Channel {
         let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK
         let file = path == "/dev/stderr" ? dup(STDERR_FILENO) : open(path, flags, 0o600)
         guard file >= 0 else {
-            let message = "cannot open '\(path)' (\(Self.reason(errno))); check the path and its rights"
+            let message = "cannot open '\(path)' (\(Self.reason(errno))); check the path and its permissions"
             return ChannelFailure(message: message, isRetriable: false)
         }
         defer { close(file) }
@@ -66,7 +66,8 @@ struct FileChannel: Channel {
             if count < 0, errno == EINTR { continue }
             guard count > 0 else {
                 // Part of the line may stand there.
-                let message = "cannot write to '\(path)' (\(Self.reason(errno))); check the space and the file"
+                let message =
+                    "cannot write to '\(path)' (\(Self.reason(errno))); check the free disk space and the file"
                 return ChannelFailure(message: message, isRetriable: false, mayHaveArrived: rest.count < line.count)
             }
             rest.removeFirst(count)

@@ -23,7 +23,7 @@ struct HTTPEndpoint: Sendable {
         for header in configuration.headers {
             let name = header.name.lowercased()
             guard name != "content-type", !ownHeaders.contains(name) else {
-                throw ChannelProblem("header '\(header.name)' is set by Selfheal itself; leave it out")
+                throw ChannelProblem("header '\(header.name)' is set automatically; remove it")
             }
             guard name != "authorization" || configuration.credentials == nil else {
                 throw ChannelProblem("it has both 'username' and the header '\(header.name)'; remove one of them")

@@ -79,7 +79,7 @@ struct MailChannel: Channel {
 
     private static func text(of refused: [MailReceipt.RefusedRecipient]) -> String {
         let list = refused.map { "\($0.address) (\($0.reply.code) \($0.reply.text))" }.joined(separator: ", ")
-        return SanitizedText.line("delivered in part: the server refused \(list)", limit: 1000)
+        return SanitizedText.line("partly delivered: the server refused \(list)", limit: 1000)
     }
 
     private func envelope(message: [UInt8], timeout: Duration) -> MailEnvelope {

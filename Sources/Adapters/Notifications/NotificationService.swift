@@ -118,7 +118,7 @@ package struct NotificationService: Sendable {
         }
         let started = clock.now
         let noTime = DeliveryReport.Outcome.failed(
-            "found no free place within \(self.policy.longestWait); see why it is slow"
+            "the channel was busy for \(self.policy.longestWait); check why it is slow"
         )
         var report = DeliveryReport(channel: name, outcome: noTime, attempts: 0, duration: .zero)
         switch await entry.places.enter(patience: self.policy.longestWait, clock: clock) {
@@ -127,7 +127,8 @@ package struct NotificationService: Sendable {
             entry.places.leave()
         case .turnedAway:
             report.outcome = .failed(
-                "\(DeliveryLimiter.waitingLimit) notices wait for this channel already; see why it is slow"
+                "\(DeliveryLimiter.waitingLimit) notifications are already queued for this channel; check "
+                    + "why it is slow"
             )
         case .timedOut:
             break
@@ -156,7 +157,7 @@ package struct NotificationService: Sendable {
             let isPartial = last?.refusedRecipients.isEmpty == false
             (report.outcome, report.remark) = isPartial ? (.delivered, text) : (.failed(text), nil)
         }
-        let tooLong = "the rate limit lasts longer than the \(self.policy.longestWait) that a notice waits"
+        let tooLong = "the rate limit would delay the notification by more than \(self.policy.longestWait)"
         while true {
             while let wait = entry.pacer.takeTurn(at: self.uptime(), interval: channel.interval) {
                 guard waited + wait <= self.policy.longestWait else { return giveUp(tooLong) }

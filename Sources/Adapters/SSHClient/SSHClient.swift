@@ -166,7 +166,7 @@ package final class SSHClient: Sendable {
             throw SSHError(
                 .invalidCommand,
                 """
-                the command for \(host.label) has \(command.count) bytes, and no shell takes more than \
+                the command for \(host.label) has \(command.count) bytes, and the limit is \
                 \(Self.commandByteLimit); send the long part as standard input
                 """
             )
@@ -174,7 +174,7 @@ package final class SSHClient: Sendable {
         guard !command.contains(0) else {
             throw SSHError(
                 .invalidCommand,
-                "the command for \(host.label) contains a zero byte, which no argument can carry"
+                "the command for \(host.label) contains a NUL byte, which cannot be passed as an argument"
             )
         }
     }
@@ -184,7 +184,7 @@ package final class SSHClient: Sendable {
     private var overloaded: SSHError {
         SSHError(
             .overloaded,
-            "\(self.configuration.commandLimit) remote commands are unfinished, and no more are taken; try again later"
+            "the limit of \(self.configuration.commandLimit) concurrent remote commands is reached; try again later"
         )
     }
 }

@@ -130,7 +130,7 @@ extension SSHHost {
         guard self.jumps.count <= Self.jumpLimit else {
             throw SSHError(
                 .invalidHost,
-                "\(self.label) is \(self.jumps.count) jump hosts away, and \(Self.jumpLimit) are the most"
+                "\(self.label) has \(self.jumps.count) jump hosts; the limit is \(Self.jumpLimit)"
             )
         }
         for jump in self.jumps {

@@ -21,7 +21,7 @@ package enum SecretReading {
         switch source {
         case .variable(let name):
             guard let value = self.variable(name) else {
-                throw Problem(message: "the environment has no variable '\(name)'")
+                throw Problem(message: "the environment variable '\(name)' is not set")
             }
             return Secret(value)
         case .file(let path):
@@ -46,7 +46,7 @@ package enum SecretReading {
         }
         let isExposed = status.st_uid == geteuid() ? status.st_mode & 0o077 != 0 : status.st_mode & 0o007 != 0
         guard !isExposed || evenIfExposed else {
-            throw Problem(message: "the file '\(path)' may be read by others; run 'chmod 600 \(path)'")
+            throw Problem(message: "the file '\(path)' is readable by other users; run 'chmod 600 \(path)'")
         }
         var bytes = [UInt8](repeating: 0, count: Self.byteLimit)
         let count = bytes.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }

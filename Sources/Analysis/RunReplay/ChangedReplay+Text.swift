@@ -13,27 +13,27 @@ extension ChangedReplay {
     package func text(isBrief: Bool = false) -> String {
         let source = self.binding.plan.source
         guard let parting = self.parting else {
-            let end = self.outcome.map { "both end \($0.rawValue)" } ?? "neither has ended"
-            return "\(source) decides the same in all of \(self.together.count) records; \(end)"
+            let end = self.outcome.map { "both end as \($0.rawValue)" } ?? "neither has ended"
+            return "\(source) makes the same decisions in all \(self.together.count) records; \(end)"
         }
         var lines = self.together.lines(isBrief: isBrief)
         if !lines.isEmpty {
             lines.append("")
         }
         lines += self.partingLines(parting)
-        lines += ["", "from there with \(source), by what was recorded"]
+        lines += ["", "continuing with \(source), using the recorded results"]
         lines += self.further.lines(isBrief: isBrief)
-        lines += [""] + self.assumptions.map { "taken for true: \($0)" }
+        lines += [""] + self.assumptions.map { "assumed: \($0)" }
         lines += self.gaps.map { gap in
             let step = gap.step.map { " at \($0)" } ?? ""
-            return "missing evidence at \(gap.at.label)\(step): \(gap.wanted.oneLine); \(gap.reason)"
+            return "no recorded result at \(gap.at.label)\(step): \(gap.wanted.oneLine); \(gap.reason)"
         }
         return (lines + [self.verdict]).joined(separator: "\n")
     }
 
     private func partingLines(_ parting: Divergence) -> [String] {
-        let record = parting.record.map { ", upon record \($0)" } ?? ""
-        var lines = ["they part at \(parting.at.label)\(record)"]
+        let record = parting.record.map { ", at record \($0)" } ?? ""
+        var lines = ["the runs diverge at \(parting.at.label)\(record)"]
         if let reason = parting.reason {
             lines.append("  \(reason)")
         }
@@ -47,7 +47,7 @@ extension ChangedReplay {
 
     private func lines(_ who: String, _ decisions: [Decision], _ plan: Plan) -> [String] {
         guard !decisions.isEmpty else {
-            return ["  \(who.padded(to: 8))  decides nothing more"]
+            return ["  \(who.padded(to: 8))  makes no further decision"]
         }
         return decisions.prefix(Self.shownDecisions).map { decision in
             let place = decision.step.flatMap { plan.place(of: $0) }.map { "  (\($0))" } ?? ""
@@ -57,12 +57,13 @@ extension ChangedReplay {
 
     /// How both came out.
     package var verdict: String {
-        let recorded = self.recording.outcome.map { "the recorded run ended \($0)" } ?? "the recorded run goes on"
+        let recorded =
+            self.recording.outcome.map { "the recorded run ended as \($0)" } ?? "the recorded run is still in progress"
         guard let outcome = self.outcome else {
-            return "how it ends cannot be told from this record; \(recorded)"
+            return "the outcome cannot be determined from this recording; \(recorded)"
         }
         let reason = self.machine.reason.isEmpty ? "" : ": \(self.machine.reason)"
-        return "it ends \(outcome.rawValue)\(reason); \(recorded)"
+        return "the changed runbook ends as \(outcome.rawValue)\(reason); \(recorded)"
     }
 
     package var json: JSON {

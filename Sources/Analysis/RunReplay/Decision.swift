@@ -59,28 +59,33 @@ extension Decision {
         switch effect {
         case .observe(_, let nodes):
             let names = nodes.map(\.text).joined(separator: ", ")
-            self.init(.asked, nil, .observe(RequestID(0), nodes: nodes), "looks at \(names)")
+            self.init(.asked, nil, .observe(RequestID(0), nodes: nodes), "checks the health of \(names)")
         case .probe(_, let order):
             var same = order
             same.timeout = .zero
-            self.init(.asked, nil, .probe(RequestID(0), same), "asks \(order.whom): \(order.question.text)")
+            self.init(.asked, nil, .probe(RequestID(0), same), "probes \(order.whom): \(order.question.text)")
         case .act(let act): self.init(.sent, act.step, .act(act.essence), "sends \(act.shown)")
         case .inquire(let act):
-            self.init(.inquired, act.step, .inquire(act.essence), "asks what became of \(act.shown)")
+            self.init(.inquired, act.step, .inquire(act.essence), "checks the result of \(act.shown)")
         case .stop(let effect): self.init(.stopped, nil, .stop(effect), "stops \(effect)")
         case .openGate(let gate):
             var same = gate
             same.digest = ""
             same.deadline = Instant(milliseconds: 0)
             let who = gate.from.map(\.text).joined(separator: ", ")
-            self.init(.gateOpened, gate.step, .openGate(same), "\(gate.step) asks \(who): \(gate.message)")
-        case .closeGate(let step): self.init(.gateClosed, step, .closeGate(step), "\(step) asks no more")
+            self.init(
+                .gateOpened,
+                gate.step,
+                .openGate(same),
+                "\(gate.step) requests approval from \(who): \(gate.message)"
+            )
+        case .closeGate(let step): self.init(.gateClosed, step, .closeGate(step), "\(step) closes its approval request")
         case .tell(let notice):
             let channels = notice.channels.joined(separator: ", ")
-            self.init(.told, notice.step, .tell(notice), "tells \(channels): \(notice.message)")
+            self.init(.told, notice.step, .tell(notice), "notifies \(channels): \(notice.message)")
         case .finish(let outcome, let reason):
             let why = reason.isEmpty ? "" : ": \(reason)"
-            let text = "ends \(outcome.rawValue)\(why)"
+            let text = "ends as \(outcome.rawValue)\(why)"
             self.init(.finished, nil, .finish(outcome, reason: ""), text)
         case .note(let note): self.init(note)
         }
@@ -104,10 +109,10 @@ extension Decision {
                 .retrying,
                 step,
                 .note(same),
-                "\(step)\(place): attempt \(attempt) is to follow\(Self.why(reason))"
+                "\(step)\(place): schedules attempt \(attempt)\(Self.why(reason))"
             )
         case .halted(let step, let reason):
-            self.init(.halted, step, .note(.halted(step, reason: "")), "\(step) halts\(Self.why(reason))")
+            self.init(.halted, step, .note(.halted(step, reason: "")), "\(step) stops early\(Self.why(reason))")
         case .voteCounted(let step, let vote, let have, let needed):
             var same = vote
             same.digest = ""
@@ -118,7 +123,7 @@ extension Decision {
             let text = "\(step)\(place) is in doubt\(Self.why(reason))"
             self.init(.inDoubt, step, .note(.inDoubt(step, target, reason: "")), text)
         case .stopping(let reason):
-            self.init(.stopping, nil, .note(.stopping(reason: "")), "stops what is under way\(Self.why(reason))")
+            self.init(.stopping, nil, .note(.stopping(reason: "")), "stops the steps in progress\(Self.why(reason))")
         // A choice shows in the step that is entered next; its words quote the runbook.
         case .chose, .waiting, .ignored: return nil
         }
@@ -142,7 +147,7 @@ extension Action {
             self.setting.environment.map { "\($0.name)=\($0.value)" }
             + [
                 self.setting.directory.map { "in \($0)" },
-                self.setting.input.map { "reading \($0.value.debugDescription)" },
+                self.setting.input.map { "with input \($0.value.debugDescription)" },
             ]
             .compactMap { $0 }
         let setting = around.isEmpty ? "" : " (\(around.joined(separator: ", ")))"

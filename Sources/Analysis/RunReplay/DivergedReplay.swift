@@ -62,8 +62,8 @@ struct DivergedReplay {
             let next = self.coming.min { ($0.at, $0.order) < ($1.at, $1.order) }
             if let silence = self.silence(before: [next?.at, self.machine.wakeAt].compactMap { $0 }.min()) {
                 self.now = max(self.now, silence.moment)
-                let reason = "the recorded gate was closed by then"
-                self.miss(silence.gate.step, "who answers from then on: \(silence.gate.message)", reason)
+                let reason = "the recorded approval request was already closed"
+                self.miss(silence.gate.step, "later votes on: \(silence.gate.message)", reason)
                 return
             }
             if let wake = self.machine.wakeAt, wake <= next?.at ?? wake {
@@ -72,11 +72,11 @@ struct DivergedReplay {
                 self.coming.removeAll { $0.order == next.order }
                 self.take(next.event.moved(to: max(next.at, self.now)), record: next.record)
             } else {
-                self.miss(nil, "anything that goes on", "nothing is under way any more")
+                self.miss(nil, "a further event", "nothing is in progress")
                 return
             }
         }
-        self.miss(nil, "an end", "the changed runbook has not ended after \(Self.stepLimit) steps")
+        self.miss(nil, "an outcome", "the changed runbook has not ended after \(Self.stepLimit) steps")
     }
 
     /// A gate that is open for longer than the recorded one was: that nobody answers there would be made up.
@@ -168,12 +168,12 @@ struct DivergedReplay {
         case .inquire(let act): self.end(act, after: history, askedAt)
         case .stop(let effect):
             self.coming.removeAll { if case .ended(effect, _, _) = $0.event { true } else { false } }
-            self.miss(self.current, "how '\(effect)' ends when it is stopped", "the recorded run did not stop it there")
+            self.miss(self.current, "the result of stopping '\(effect)'", "the recorded run did not stop it there")
         case .openGate(let gate): self.vote(at: gate, openedAt: askedAt)
         case .tell(let notice):
             let deliveries = notice.channels.map { channel in
                 guard let known = self.evidence.deliveries[channel] else {
-                    self.assume("a notice to '\(channel)' arrives: the recorded run sent none there")
+                    self.assume("a notification to '\(channel)' is delivered (the recorded run sent none)")
                     return Delivery(channel: channel, failure: nil)
                 }
                 return known
@@ -219,21 +219,21 @@ struct DivergedReplay {
         }
         let seen = Milliseconds(answer.askedAt.count / 1_000 * 1_000)
         let asked = Milliseconds(moment.count / 1_000 * 1_000)
-        self.assume("what was seen at T+\(seen) (record \(answer.record)) was so at T+\(asked) already")
+        self.assume("the observation at T+\(seen) (record \(answer.record)) was already true at T+\(asked)")
     }
 
     private mutating func end(_ act: Action, after history: RecordedResponses.History, _ askedAt: Instant) {
         let key = RecordedResponses.Key.command(act.command, act.setting, act.target)
         let moment = askedAt.elapsed(since: self.start)
         switch self.evidence.answer(to: key, after: history, at: moment, fresh: self.fresh) {
-        case .missing(let reason): self.miss(act.step, "how it ends: \(act.shown)", reason)
+        case .missing(let reason): self.miss(act.step, "the result of \(act.shown)", reason)
         case .found(let answer):
             guard case .report(let report, let limit) = answer.content else {
                 return
             }
             guard report.ending != .timedOut || limit == act.timeout else {
-                let reason = "the recorded one had \(limit) and was not done; now it has \(act.timeout)"
-                self.miss(act.step, "how it ends: \(act.shown)", reason)
+                let reason = "the recorded command timed out after \(limit); the timeout is now \(act.timeout)"
+                self.miss(act.step, "the result of \(act.shown)", reason)
                 return
             }
             let isLate = answer.took > act.timeout
@@ -245,10 +245,10 @@ struct DivergedReplay {
 
     private mutating func vote(at gate: Gate, openedAt: Instant) {
         guard let ballots = self.evidence.ballots[gate.step] else {
-            self.miss(gate.step, "who answers: \(gate.message)", "nobody was asked there in the recorded run")
+            self.miss(gate.step, "the votes on: \(gate.message)", "the recorded run requested no approval there")
             return
         }
-        self.assume("people answer at '\(gate.step)' as they did, though it is another runbook that asks")
+        self.assume("approvers vote at '\(gate.step)' as they did in the recording, although the runbook has changed")
         let end = openedAt + (self.evidence.openTimes[gate.step] ?? .zero)
         self.askedUntil.append((gate, max(self.now, end)))
         for ballot in ballots {

@@ -68,7 +68,12 @@ struct LockstepReplay {
         do {
             effects = try self.changed.handle(self.translated(event))
         } catch {
-            self.part(self.record, decided, [], reason: "the changed runbook cannot take it: \(error.message)")
+            self.part(
+                self.record,
+                decided,
+                [],
+                reason: "the changed runbook cannot accept this event: \(error.message)"
+            )
             return nil
         }
         self.follow(event, effects)
@@ -144,7 +149,7 @@ struct LockstepReplay {
             return nil
         }
         self.now = max(self.now, min(at, sentAt + act.timeout))
-        return "\(act.shown) took \(took) of the \(before) that it had; now it has \(act.timeout)"
+        return "\(act.shown) took \(took) with a timeout of \(before); the timeout is now \(act.timeout)"
     }
 
     private func openAct(_ effect: EffectID) -> (Action, Instant)? {

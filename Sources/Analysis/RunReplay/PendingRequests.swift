@@ -20,31 +20,31 @@ struct PendingRequests {
         case .started, .refused, .resumed: return nil
         case .began(let effect, _):
             guard self.toBegin.first == effect else {
-                let instead = self.toBegin.first.map { "'\($0)' was to be sent" } ?? "nothing was to be sent"
-                return "'\(effect)' was sent, and now \(instead)"
+                let instead = self.toBegin.first.map { "the replay sends '\($0)'" } ?? "the replay sends nothing"
+                return "the recorded run sent '\(effect)', but \(instead)"
             }
         case .observed(let request, _, _), .probed(let request, _, _):
             guard self.questions.contains(request) else {
-                return "question \(request.number) was answered, and now it is not asked"
+                return "the recorded run has a result for probe \(request.number), but the replay does not send it"
             }
         case .ended(let effect, _, _):
             guard self.begun.contains(effect) else {
-                return "'\(effect)' came to its end, and now it is not sent"
+                return "the recorded run has a result for '\(effect)', but the replay does not send it"
             }
         case .told(let notice, _, _):
             guard notice.isApprovalRequest || self.notices.contains(notice) else {
-                return "the notice '\(notice)' was sent, and now it is not"
+                return "the recorded run sent the notification '\(notice)', but the replay does not"
             }
         case .clockReached(let at):
             guard let wakeAt, wakeAt <= at else {
-                return "the clock was looked at, and now nothing is to happen at that time"
+                return "a timer fired in the recorded run, but the replay has no timer at that time"
             }
         case .voted, .cancelRequested, .settled, .triggerCleared: break
         }
         guard let forgotten = self.toBegin.first, !event.isBeginning else {
             return nil
         }
-        return "nothing was sent, and now '\(forgotten)' is to be sent"
+        return "the recorded run sent nothing, but the replay sends '\(forgotten)'"
     }
 
     mutating func take(_ event: RunEvent, _ effects: [RunEffect]) {

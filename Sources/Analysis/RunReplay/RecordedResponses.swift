@@ -140,18 +140,18 @@ struct RecordedResponses {
     /// The next answer that was given from then on; else the last before it, as long as facts count as fresh.
     func answer(to key: Key, after history: History, at moment: Milliseconds, fresh: Milliseconds) -> Found {
         guard let all = self.answers[key] else {
-            return .missing("the recorded run did not do so")
+            return .missing("the recorded run did not do this")
         }
         let fitting = all.filter { $0.history == history }
         guard let last = fitting.last else {
-            return .missing("the recorded run did so only after other commands had been sent")
+            return .missing("the recorded run did this only after other commands had been sent")
         }
         if let next = fitting.first(where: { $0.askedAt >= moment }) {
             return .found(next)
         }
         let age = Milliseconds(moment.count - last.askedAt.count)
         guard case .facts = last.content, age <= fresh else {
-            return .missing("the recorded run did so at T+\(last.askedAt) for the last time")
+            return .missing("the recorded run last did this at T+\(last.askedAt)")
         }
         return .found(last)
     }

@@ -19,18 +19,18 @@ extension Replay {
     package var verdict: String {
         let count = self.recording.events.count
         guard let first = self.differences.first else {
-            let end = self.machine.outcome.map { "it ends \($0.rawValue)" } ?? self.standing
-            return "the same decisions, in all of \(count) records; \(end)"
+            let end = self.machine.outcome.map { "the run ends as \($0.rawValue)" } ?? self.standing
+            return "the same decisions in all \(count) records; \(end)"
         }
         let others = self.differences.dropFirst().map { "record \($0.record): \($0.text)" }
-        let head = "decided otherwise at record \(first.record) of \(count): \(first.text)"
+        let head = "a different decision at record \(first.record) of \(count): \(first.text)"
         return ([head] + others).joined(separator: "\n")
     }
 
     /// What a run that has not ended waits for.
     private var standing: String {
-        let step = self.machine.stepsUnderWay.last.map { "at \($0)" } ?? "at its beginning"
-        return "the run is still going on, \(step)"
+        let step = self.machine.stepsUnderWay.last.map { "at \($0)" } ?? "before its first step"
+        return "the run is still in progress, \(step)"
     }
 
     package var json: JSON {

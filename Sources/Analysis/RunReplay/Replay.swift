@@ -63,7 +63,7 @@ package struct Replay: Sendable {
         guard now != self.recording.outcome else {
             return
         }
-        let text = "the run ended \(self.recording.outcome ?? "not at all"), and now \(now ?? "it does not end")"
+        let text = "the recorded outcome is \(self.recording.outcome ?? "none"), but the replay's is \(now ?? "none")"
         self.add(Difference(record: self.recording.events.count, text: text))
     }
 

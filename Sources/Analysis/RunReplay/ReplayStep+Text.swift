@@ -10,26 +10,26 @@ extension RunEvent {
     var evidence: [String] {
         switch self {
         case .started: return ["the run starts"]
-        case .refused(let reason, _): return ["the run does not begin: \(reason)"]
-        case .resumed: return ["an engine takes the run up again"]
+        case .refused(let reason, _): return ["the run is refused: \(reason)"]
+        case .resumed: return ["an engine resumes the run"]
         case .observed(_, let reports, _), .probed(_, let reports, _):
             return reports.map { "\($0.target?.text ?? "this machine"): \($0.text)" }
         case .began(let effect, _): return ["'\(effect)' is sent"]
-        case .ended(let effect, let report, _): return ["'\(effect)' is over: \(report.text)"]
+        case .ended(let effect, let report, _): return ["'\(effect)' has ended: \(report.text)"]
         case .voted(let step, let vote, _):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
-            return ["\(vote.person) answers at \(step): \(vote.decision.rawValue)\(comment)"]
+            return ["\(vote.person) votes at \(step): \(vote.decision.rawValue)\(comment)"]
         case .told(_, let deliveries, _):
             return deliveries.map { delivery in
-                "\(delivery.channel): \(delivery.failure.map { "could not be told: \($0)" } ?? delivery.warning ?? "told")"
+                "\(delivery.channel): \(delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? "delivered")"
             }
-        case .clockReached: return ["the clock goes on"]
+        case .clockReached: return ["a timer fires"]
         case .cancelRequested(let person, let because, _):
             return ["\(person) cancels\(because.isEmpty ? "" : ": \(because)")"]
         case .settled(let step, let settlement, _):
             let what = settlement.happened ? "happened" : "did not happen"
             return ["\(settlement.by) settles \(step): it \(what) (\(settlement.because))"]
-        case .triggerCleared(let what, _): return ["what it was started for is over: \(what)"]
+        case .triggerCleared(let what, _): return ["the trigger resolved: \(what)"]
         }
     }
 }
@@ -37,7 +37,7 @@ extension RunEvent {
 extension ProbeReport {
     fileprivate var text: String {
         guard !self.facts.isEmpty else {
-            return "nothing is known"
+            return "no result"
         }
         let facts = self.facts.sorted { $0.key < $1.key }.map { "\($0.key) = \($0.value.text.oneLine)" }
         return facts.joined(separator: ", ")
@@ -50,7 +50,7 @@ extension CommandReport {
             switch self.ending {
             case .exited(let status): "exit status \(status)"
             case .signalled(let name): "ended by signal \(name)"
-            case .timedOut: "not done in time, stopped"
+            case .timedOut: "timed out and was stopped"
             case .stopped: "stopped"
             case .notSent(let reason): "not sent: \(reason)"
             case .inDoubt(let reason, _): "in doubt: \(reason)"

@@ -35,9 +35,10 @@ package struct Verification: Sendable {
         guard inventory.nodes.count <= AbstractCluster.capacity else {
             throw Refusal(
                 message:
-                    "\(inventory.nodes.count) nodes are more than the \(AbstractCluster.capacity) that can be verified at once",
+                    "\(inventory.nodes.count) nodes are too many to verify; the limit is "
+                    + "\(AbstractCluster.capacity)",
                 help:
-                    "give smaller selections, such as '--nodes brokers=3': what holds for three brokers seldom fails for thirty"
+                    "use smaller selections, such as '--nodes brokers=3'; most errors already show with three nodes"
             )
         }
         let actual = RunBinding(
@@ -115,8 +116,8 @@ package struct Verification: Sendable {
         guard count <= Self.beginningLimit else {
             throw Refusal(
                 message:
-                    "the nodes can be in \(count) states when the run begins, which is more than \(Self.beginningLimit)",
-                help: "say less of them, such as '--begin brokers=up', or assume fewer nodes"
+                    "the nodes have \(count) possible initial states; the limit is \(Self.beginningLimit)",
+                help: "allow fewer initial states, such as '--begin brokers=up', or assume fewer nodes"
             )
         }
         var worlds: [AbstractCluster] = []
@@ -135,8 +136,8 @@ package struct Verification: Sendable {
         }
         guard !worlds.isEmpty else {
             throw Refusal(
-                message: "no beginning is left: what is assumed contradicts itself",
-                help: "a minority of the voters can be 'behind', not more"
+                message: "the assumptions allow no initial state",
+                help: "only a minority of the voters can be 'behind'"
             )
         }
         worlds = try self.addingKafkaStates(to: worlds, binding, rules, assumptions)

@@ -49,7 +49,7 @@ struct Comparison {
     }
 
     mutating func refuse(_ index: Int) {
-        self.marks[index] = (.unexpected, "(to be avoided)")
+        self.marks[index] = (.unexpected, "(listed in 'avoids')")
     }
 
     func rows(_ expectation: Expectation) -> [ComparisonRow] {

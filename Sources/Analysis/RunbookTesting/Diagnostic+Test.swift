@@ -12,7 +12,7 @@ extension Diagnostic {
             severity: .error,
             message: "'\(path)' cannot be tested: \(reason)",
             span: span,
-            help: "'tests' names the runbook's file, counted from the folder of this one"
+            help: "'tests' is the path of the runbook, relative to this file"
         )
     }
 
@@ -29,7 +29,7 @@ extension Diagnostic {
             message: "runbook '\(runbook)' has no \(what) '\(name)'",
             span: span,
             help: DidYouMean.help(for: name, among: known)
-                ?? (known.isEmpty ? "it has none at all" : "it has \(known.joined(separator: ", "))")
+                ?? (known.isEmpty ? "it has none" : "available: \(known.joined(separator: ", "))")
         )
     }
 
@@ -37,10 +37,10 @@ extension Diagnostic {
         Self(
             code: Code(642),
             severity: .error,
-            message: "case '\(name)' is there twice",
+            message: "case '\(name)' is defined twice",
             span: span,
-            notes: [Note(message: "first written here", span: first)],
-            help: "give one of them another name; reports tell cases by their names"
+            notes: [Note(message: "first defined here", span: first)],
+            help: "rename one of them; reports identify cases by name"
         )
     }
 
@@ -48,9 +48,9 @@ extension Diagnostic {
         Self(
             code: Code(643),
             severity: .error,
-            message: "case '\(name)' expects nothing, so it could not fail",
+            message: "case '\(name)' has no expectations, so it can never fail",
             span: span,
-            help: "write expect: { outcome: succeeded }, and more"
+            help: "add at least expect: { outcome: succeeded }"
         )
     }
 
@@ -58,9 +58,9 @@ extension Diagnostic {
         Self(
             code: Code(644),
             severity: .error,
-            message: "step '\(step)' is not left by '\(exit)'",
+            message: "step '\(step)' has no transition '\(exit)'",
             span: span,
-            help: DidYouMean.help(for: exit, among: known) ?? "it is left by \(known.joined(separator: ", "))"
+            help: DidYouMean.help(for: exit, among: known) ?? "its transitions are \(known.joined(separator: ", "))"
         )
     }
 
@@ -68,9 +68,9 @@ extension Diagnostic {
         Self(
             code: Code(645),
             severity: .warning,
-            message: "'\(step)' is left by '\(exit)' in case '\(name)', so it can be walked",
+            message: "the transition '\(exit)' of '\(step)' is excluded, but case '\(name)' covers it",
             span: span,
-            help: "take it out of 'cannot_be_walked'"
+            help: "remove it from 'cannot_be_walked'"
         )
     }
 
@@ -78,7 +78,7 @@ extension Diagnostic {
         Self(
             code: Code(646),
             severity: .error,
-            message: "no run ends after \(after) and within \(within)",
+            message: "a run cannot end both after \(after) and within \(within)",
             span: span,
             help: "exchange 'ends_after' and 'ends_within'"
         )
@@ -90,7 +90,7 @@ extension Diagnostic {
             severity: .error,
             message: "there are more than \(limit) \(what)",
             span: span,
-            help: "divide them among several files"
+            help: "split them into several files"
         )
     }
 }

@@ -73,7 +73,7 @@ extension Incident.Account {
     /// What it cost, most grave first; empty when nobody noticed.
     package var costs: [String] {
         let toll = self.result.toll ?? ClientImpact()
-        var costs = self.result.harms.map { "data harmed: \($0.text)" }
+        var costs = self.result.harms.map { "data loss: \($0.text)" }
         if toll.endsLeaderless {
             costs.append("ends without a quorum")
         } else if toll.leaderless > .zero {
@@ -82,7 +82,7 @@ extension Incident.Account {
         if toll.endsOffline > 0 {
             costs.append("ends with \(toll.endsOffline) partitions offline")
         } else if toll.mostOffline > 0 {
-            costs.append("\(toll.mostOffline) partitions offline, \(toll.offline) in all")
+            costs.append("\(toll.mostOffline) partitions offline, for \(toll.offline) in total")
         }
         return costs
     }
@@ -94,7 +94,7 @@ extension Incident.Account {
         case .ended(let outcome, let reason):
             text = reason.isEmpty || outcome == .succeeded ? outcome.rawValue : "\(outcome.rawValue): \(reason)"
         case .notStarted(let reason): text = "not started: \(reason)"
-        case .unfinished: text = "not over when the scenario ends"
+        case .unfinished: text = "unfinished when the scenario ends"
         }
         guard text.count > Self.endingLimit else {
             return text

@@ -74,7 +74,7 @@ extension TestFileReader {
             summary = String(text[text.index(after: colon)...].drop { $0 == " " })
         } else {
             self.mistakes.report(
-                .scenarioShape("a command", needed: "its node and what it is, as in zk2: start zookeeper", found: node)
+                .scenarioShape("a command", needed: "a node and a command, as in zk2: start zookeeper", found: node)
             )
             return nil
         }

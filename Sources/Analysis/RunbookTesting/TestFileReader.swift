@@ -55,13 +55,13 @@ package struct TestFileReader {
     }
 
     private mutating func file(_ root: YAMLNode) -> TestFile? {
-        guard var fields = ScenarioFields(root, what: "the file of tests", self.mistakes) else {
+        guard var fields = ScenarioFields(root, what: "the test file", self.mistakes) else {
             return nil
         }
-        let cure = "write tests: RUNBOOK.yaml, the file beside this one"
+        let cure = "write tests: RUNBOOK.yaml, relative to this file"
         guard Self.isTestFile(root) else {
             // It is something else: what it has of its own is no mistake of its author.
-            self.mistakes.report(.scenarioMissing("tests", in: "the file of tests", at: root.span, help: cure))
+            self.mistakes.report(.scenarioMissing("tests", in: "the test file", at: root.span, help: cure))
             return nil
         }
         defer { fields.finish() }
@@ -113,7 +113,7 @@ package struct TestFileReader {
         return node.without(keys)
     }
 
-    private static let knownHere = ["a key of a scenario"] + ownKeys
+    private static let knownHere = ["any scenario key"] + ownKeys
 
     /// All cases, as long as there are not too many.
     private mutating func cases(_ nodes: [YAMLNode], _ given: YAMLNode?) -> [TestCase] {
@@ -141,7 +141,7 @@ package struct TestFileReader {
             return self.test(whole, row: nil).map { [$0] } ?? []
         }
         guard let rows = table.sequence, !rows.isEmpty else {
-            self.mistakes.report(.scenarioShape("'table'", needed: "a list of one row at least", found: table))
+            self.mistakes.report(.scenarioShape("'table'", needed: "a list of at least one row", found: table))
             return []
         }
         var cases: [TestCase] = []
@@ -155,7 +155,7 @@ package struct TestFileReader {
         guard var fields = ScenarioFields(row, what: "a row", self.mistakes) else {
             return nil
         }
-        let help = "say what is particular to the row: row: nobody answers"
+        let help = "name the row, such as row: the approval times out"
         guard let node = fields.require("row", because: help), let name = fields.text(of: node, "row") else {
             return nil
         }
@@ -206,10 +206,10 @@ package struct TestFileReader {
         let step = fields.require("step").flatMap { value in
             fields.text(of: value, "step").map { Spanned($0, at: value.span) }
         }
-        let exits = fields.require("on", because: "say how the step is left: on: failed").map { value in
+        let exits = fields.require("on", because: "name the transition, such as on: failed").map { value in
             fields.texts(of: value, "on").map { Spanned($0.text, at: $0.span) }
         }
-        let because = fields.require("because", because: "say why no case can walk it").flatMap {
+        let because = fields.require("because", because: "explain why no case can cover this transition").flatMap {
             fields.text(of: $0, "because")
         }
         guard let step, let exits, let because else {

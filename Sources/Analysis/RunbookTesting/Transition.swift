@@ -92,7 +92,7 @@ extension Plan {
         in region: RegionID
     ) -> String {
         if case .finish(let outcome, _) = state.action, exit == .finished {
-            return "the run ends \(outcome.rawValue)"
+            return "the run ends as \(outcome.rawValue)"
         }
         return switch (destination, self[region].role) {
         case (.state(let index), _): self[region].states[index].step.text
@@ -101,7 +101,7 @@ extension Plan {
         case (.fail, .branch): "the branch fails"
         case (.fail, _): "the list fails"
         case (.end, .loop): "the next element"
-        case (.end, .main), (.end, .called): "the run ends succeeded"
+        case (.end, .main), (.end, .called): "the run succeeds"
         case (.end, _): "the end of the list"
         }
     }

@@ -22,7 +22,7 @@ package enum TrialRun {
             return "its tests cannot be run: \(mistake.message)"
         }
         let failed = report.cases.first { !$0.isPassed }
-        return failed.map { "its test '\($0.name.value)' fails; 'selfheal test' tells how" }
+        return failed.map { "its test '\($0.name.value)' fails; run 'selfheal test' for details" }
     }
 
     /// The same for one that has no tests.
@@ -42,15 +42,15 @@ package enum TrialRun {
                 given: self.examples(for: plan, world)
             )
             guard let result else {
-                let reason = diagnostics.first { $0.severity == .error }?.message ?? "it does not say why"
-                return "it cannot be rehearsed: \(reason)"
+                let reason = diagnostics.first { $0.severity == .error }?.message ?? "no reason given"
+                return "it cannot be simulated: \(reason)"
             }
-            let place = isBroken ? "with a node down" : "with everything well"
+            let place = isBroken ? "with a node down" : "with a healthy cluster"
             if let harm = result.harms.first {
-                return "a rehearsal \(place) did harm: \(harm.text)"
+                return "a simulation \(place) caused harm: \(harm.text)"
             }
             if case .unfinished(let waits) = result.ending {
-                return "a rehearsal \(place) did not come to an end: it waits for \(waits.joined(separator: ", "))"
+                return "a simulation \(place) did not finish: it is waiting for \(waits.joined(separator: ", "))"
             }
         }
         return nil

@@ -167,7 +167,7 @@ private struct CELTemplateParser {
                     .template,
                     "'${{' is never closed",
                     at: start..<offset,
-                    help: "add '}}' behind the expression, or write '$${{' for the characters themselves"
+                    help: "add '}}' after the expression, or write '$${{' for a literal '${{'"
                 )
             )
             self.position = self.bytes.count

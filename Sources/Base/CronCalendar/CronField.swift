@@ -99,7 +99,7 @@ struct CronField {
             // '9-5' more likely means office hours than twenty hours across midnight.
             guard !self.names.isEmpty || self.kind == .hour && low > 12 else {
                 throw halves[0].mistake(
-                    "a range goes upwards, and this one goes from \(low) to \(high)",
+                    "the range from \(low) to \(high) is descending",
                     help: "write two ranges with a comma between them"
                 )
             }
@@ -110,7 +110,7 @@ struct CronField {
         }
         guard let step = Self.decimal(halves[1]), (1...self.period).contains(step) else {
             throw halves[1].mistake(
-                "'\(halves[1].text)' is no step for the \(self.kind)",
+                "'\(halves[1].text)' is not a valid step for the \(self.kind)",
                 help: "a step is a number from 1 to \(self.period); it does not carry over into the next field"
             )
         }
@@ -134,7 +134,7 @@ struct CronField {
     }
 
     private func unreadable(_ word: CronWord) -> CronSchedule.ParseError {
-        let message = "'\(word.text)' is no \(self.kind)"
+        let message = "'\(word.text)' is not a valid \(self.kind)"
         if word.text == "H" || word.text.hasPrefix("H(") {
             return word.mistake(message, help: "Jenkins' 'H' is not supported: choose a number")
         }

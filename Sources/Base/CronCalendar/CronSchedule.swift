@@ -45,7 +45,7 @@ package struct CronSchedule: Hashable, Sendable {
         let longest = self.months.map { CivilTime.longest(month: $0) }.max() ?? 0
         guard self.isEitherDay || self.days.hasLastDay || self.days.numbers.contains(where: { $0 <= longest }) else {
             throw ParseError(
-                message: "this never comes: no such month has such a day",
+                message: "the schedule never fires: this day does not exist in these months",
                 help: "'0 0 L 2 *' is the last day of February",
                 place: line.fields[2].place.lowerBound..<line.fields[3].place.upperBound
             )

@@ -20,7 +20,7 @@ extension ZoneRules {
         // The part for programs of thirty years ago comes first.
         let old = try reader.header()
         guard old.version >= UInt8(ascii: "2") else {
-            throw Unreadable(reason: "it is of a version before 2")
+            throw Unreadable(reason: "its format version is older than 2")
         }
         try reader.skip(old.length(ofTimes: 4))
         let header = try reader.header()
@@ -98,7 +98,7 @@ extension ZoneRules {
 
         mutating func header() throws(Unreadable) -> Header {
             guard try self.take(4).elementsEqual("TZif".utf8) else {
-                throw Unreadable(reason: "it is no file of a time zone")
+                throw Unreadable(reason: "it is not a time zone file")
             }
             let version = try self.take(16).first ?? 0
             var counts: [Int] = []

@@ -110,7 +110,7 @@ extension Diagnostic {
         switch self.code.number {
         case 102: self.slip?.meant == "id"
         case 103: self.message.hasSuffix(" needs 'id'")
-        case 108: self.message.hasSuffix(" cannot name a step")
+        case 108: self.message.hasSuffix(" is not a valid step name")
         default: self.runsTwoTogether
         }
     }
@@ -119,7 +119,7 @@ extension Diagnostic {
     private var runsTwoTogether: Bool { self.code.number == 13 || self.code.number == 113 }
 
     fileprivate var hasNamelessVariable: Bool {
-        self.code.number == 206 || self.code.number == 108 && self.message.hasSuffix(" cannot name a variable")
+        self.code.number == 206 || self.code.number == 108 && self.message.hasSuffix(" is not a valid variable name")
             || self.runsTwoTogether
     }
 

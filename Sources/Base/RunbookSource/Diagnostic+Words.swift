@@ -7,9 +7,9 @@ extension Diagnostic {
         Self(
             code: Code(104),
             severity: .error,
-            message: "'\(word)' is no value of '\(key)'",
+            message: "'\(word)' is not a valid value for '\(key)'",
             span: span,
-            help: "it is one of \(known.joined(separator: ", "))",
+            help: "use one of \(known.joined(separator: ", "))",
             slip: DidYouMean.slip(for: word, among: known)
         )
     }

@@ -9,7 +9,7 @@ extension Diagnostic {
         Self(
             code: Code(101),
             severity: .error,
-            message: "\(what) needs \(needed), and this is \(node.kindName)",
+            message: "\(what) needs \(needed), but this is \(node.kindName)",
             span: node.span,
             help: help ?? self.cure(for: node, needed)
         )
@@ -18,20 +18,20 @@ extension Diagnostic {
     /// What helps with a value of the wrong shape, whatever it is for.
     private static func cure(for node: YAMLNode, _ needed: String) -> String {
         guard !needed.hasPrefix("a mapping") else {
-            return "write 'NAME: …' for each, one below the other"
+            return "write one 'NAME: …' per line"
         }
         let isSingle = !needed.hasPrefix("a list")
         return switch node.kind {
-        case .sequence(let elements) where elements.isEmpty: "write something into the list, or take the key out"
+        case .sequence(let elements) where elements.isEmpty: "add an element to the list, or remove the key"
         case .sequence(let elements) where isSingle:
             if elements.count == 1, let text = elements[0].spannedText?.value, text.utf8.count <= 80 {
-                "write \(text) without making a list of it"
+                "write \(text) without the list"
             } else {
-                "write one value, and no list"
+                "write a single value instead of a list"
             }
-        case .mapping where isSingle: "write \(needed) behind the key, without keys of its own"
-        case .sequence, .mapping: "begin each with '- '"
-        case .scalar where node.isNull: "write \(needed) behind the key, or take the key out"
+        case .mapping where isSingle: "write \(needed) directly after the key, without nested keys"
+        case .sequence, .mapping: "begin each element with '- '"
+        case .scalar where node.isNull: "write \(needed) after the key, or remove the key"
         case .scalar: "write \(needed)"
         }
     }
@@ -47,14 +47,14 @@ extension Diagnostic {
         let isWord = key.unicodeScalars.allSatisfy {
             ["_", "-", ".", " "].contains($0) || ("0"..."9").contains($0) || $0.properties.isAlphabetic
         }
-        let need = lacking.map { "it needs '\($0)', and " } ?? "it "
-        let all = "\(need)knows \(known.sorted().map { "'\($0)'" }.joined(separator: ", "))"
+        let need = lacking.map { "it needs '\($0)'; " } ?? ""
+        let all = "\(need)valid keys: \(known.sorted().map { "'\($0)'" }.joined(separator: ", "))"
         return Self(
             code: Code(102),
             severity: .error,
-            message: "\(what) has no key '\(key)'",
+            message: "unknown key '\(key)' in \(what)",
             span: span,
-            help: isWord ? all : "inside '{ }' a comma begins the next key: quote a value that has one in it",
+            help: isWord ? all : "inside '{ }' a comma starts the next key; quote a value that contains a comma",
             slip: isWord ? DidYouMean.slip(for: key, among: known) : nil
         )
     }
@@ -63,9 +63,9 @@ extension Diagnostic {
         Self(
             code: Code(136),
             severity: .error,
-            message: "there are more than \(limit) mistakes, and no more of them are told",
+            message: "there are more than \(limit) errors; the rest are not shown",
             span: span,
-            help: "look at the first: a file like this was mostly meant for another program, or generated wrongly"
+            help: "start with the first error; this file may be meant for another program, or was generated incorrectly"
         )
     }
 
@@ -84,7 +84,7 @@ extension Diagnostic {
             severity: .error,
             message: "'\(key)' cannot be \(value)",
             span: span,
-            help: "it is \(range.lowerBound) to \(range.upperBound)"
+            help: "use a value from \(range.lowerBound) to \(range.upperBound)"
         )
     }
 }

@@ -287,7 +287,7 @@ package struct MappingReader {
             let pair = node.mapping.flatMap { isInList && $0.count == 1 ? $0[0] : nil }
             let help = pair.flatMap { pair in
                 pair.value.scalar.map {
-                    "write \(pair.key.text):\($0.text) without a blank, or quote it if the blank is meant"
+                    "write \(pair.key.text):\($0.text) without a space, or quote it to keep the space"
                 }
             }
             self.sink.report(.wrongShape("'\(key)'", needed: "text", found: node, help: help))
@@ -312,7 +312,7 @@ package struct MappingReader {
             return nil
         }
         guard case .int(let number) = node.scalar?.resolved, let value = Int(exactly: number) else {
-            let help = "write it in digits, without quotes and without a 0 in front"
+            let help = "write it in digits, without quotes or a leading 0"
             self.sink.report(.wrongShape("'\(key)'", needed: "a whole number", found: node, help: help))
             return nil
         }

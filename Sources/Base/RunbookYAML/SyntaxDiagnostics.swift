@@ -14,7 +14,7 @@ extension Diagnostic {
             span: span,
             notes: others == 0
                 ? [] : [Note(message: "\(others) more \(others == 1 ? "line starts" : "lines start") with a tab")],
-            help: "indent with spaces; most editors can be told to, for YAML files alone"
+            help: "indent with spaces; most editors have a setting for this"
         )
     }
 
@@ -24,11 +24,11 @@ extension Diagnostic {
             severity: .error,
             message: mapping == nil
                 ? "'\(shortened(word))' is indented deeper than the line above allows"
-                : "the indentation of '\(shortened(word))' fits nothing above",
+                : "the indentation of '\(shortened(word))' does not match any line above",
             span: span,
-            notes: mapping.map { [Note(message: "what it stands in starts in column \($0.start.column)", span: $0)] }
+            notes: mapping.map { [Note(message: "the enclosing block starts in column \($0.start.column)", span: $0)] }
                 ?? [],
-            help: "keys of one mapping, and items of one list, all start in the same column"
+            help: "all keys of a mapping, and all items of a list, must start in the same column"
         )
     }
 
@@ -57,7 +57,7 @@ extension Diagnostic {
             notes: [Note(message: "opened here", span: opening)],
             help: isExpression
                 ? "inside brackets, text with ${{ … }} needs quotes"
-                : "quote the value if what follows belongs to it"
+                : "quote the value if the following text is part of it"
         )
     }
 
@@ -77,9 +77,9 @@ extension Diagnostic {
         Self(
             code: Code(25),
             severity: .error,
-            message: "a value with ': ' in it must be quoted",
+            message: "a value that contains ': ' must be quoted",
             span: span,
-            help: "put all of it in quotes, or start the inner key on a line of its own"
+            help: "put the whole value in quotes, or move the nested key to its own line"
         )
     }
 
@@ -97,7 +97,7 @@ extension Diagnostic {
         Self(
             code: Code(27),
             severity: .error,
-            message: "there is more text behind the value",
+            message: "unexpected text after the value",
             span: span,
             notes: others.map { Note(message: "and here", span: $0) },
             help: "put the whole value in one pair of quotes; inside '…' a single quote is written twice"
@@ -118,10 +118,10 @@ extension Diagnostic {
         Self(
             code: Code(28),
             severity: .error,
-            message: "a list item cannot stand among keys",
+            message: "unexpected list item in a mapping",
             span: span,
-            notes: [Note(message: "the keys start here", span: mapping)],
-            help: "indent it below the key whose list it is in"
+            notes: [Note(message: "the mapping starts here", span: mapping)],
+            help: "indent it below the key that it belongs to"
         )
     }
 
@@ -129,10 +129,10 @@ extension Diagnostic {
         Self(
             code: Code(28),
             severity: .error,
-            message: "'\(shortened(key))' cannot stand among the items of a list",
+            message: "unexpected '\(shortened(key))' among the items of a list",
             span: span,
             notes: [Note(message: "the list starts here", span: list)],
-            help: "start it with '- ', or indent it to belong to the item above"
+            help: "start it with '- ', or indent it to make it part of the item above"
         )
     }
 
@@ -150,7 +150,7 @@ extension Diagnostic {
         Self(
             code: Code(18),
             severity: .error,
-            message: "'\(shortened(alias))' is no alias: a name has letters, digits, '-' and '_' only",
+            message: "'\(shortened(alias))' is not a valid alias: use only letters, digits, '-' and '_'",
             span: span,
             help: "an alias repeats a whole value; to repeat a part of one, give that part an anchor of its own"
         )
@@ -160,9 +160,9 @@ extension Diagnostic {
         Self(
             code: Code(30),
             severity: .error,
-            message: "'\(escape)' is no escape of double quotes",
+            message: "'\(escape)' is not a valid escape sequence",
             span: span,
-            help: "write \\\\ for a backslash, or use single quotes, which know no escapes"
+            help: "write \\\\ for a backslash, or use single quotes, which have no escapes"
         )
     }
 
@@ -170,9 +170,9 @@ extension Diagnostic {
         Self(
             code: Code(31),
             severity: .error,
-            message: "a text block cannot start like this",
+            message: "invalid start of a text block",
             span: span,
-            help: "put nothing but '\(indicator)' on the line of the key, and indent the text below it with spaces"
+            help: "put only '\(indicator)' after the key, and indent the text below it with spaces"
         )
     }
 
@@ -181,7 +181,7 @@ extension Diagnostic {
             code: Code(32),
             severity: .error,
             message: "]}".contains(character)
-                ? "this '\(character)' closes nothing" : "there is no value before this '\(character)'",
+                ? "unmatched '\(character)'" : "there is no value before this '\(character)'",
             span: span,
             help: "delete it, or quote the value if it is meant as text"
         )
@@ -191,9 +191,9 @@ extension Diagnostic {
         Self(
             code: Code(34),
             severity: .error,
-            message: "a merge left this line behind",
+            message: "this line is a merge conflict marker",
             span: span,
-            help: "choose one of the versions between '<<<<<<<' and '>>>>>>>', and take these lines out"
+            help: "choose one of the versions between '<<<<<<<' and '>>>>>>>', and remove the markers"
         )
     }
 
@@ -201,9 +201,9 @@ extension Diagnostic {
         Self(
             code: Code(34),
             severity: .error,
-            message: "a patch left this '+' behind",
+            message: "this '+' looks like a leftover from a patch",
             span: span,
-            help: "take it out, and the blank behind it if the line then stands too far right"
+            help: "remove it, and check the indentation of the line"
         )
     }
 
@@ -211,9 +211,9 @@ extension Diagnostic {
         Self(
             code: Code(40),
             severity: .error,
-            message: "this is not YAML: \(problem)",
+            message: "invalid YAML: \(problem)",
             span: span,
-            help: "compare the line with its neighbours; quotes around a value often help"
+            help: "compare the line with the ones around it; quoting the value often helps"
         )
     }
 }

@@ -112,8 +112,8 @@ extension Diagnostic {
             code: Code(5),
             severity: .error,
             message: scalar == 0xFEFF
-                ? "a byte order mark may stand only at the start of the file"
-                : "the control character \(codePoint(scalar)) cannot be in a YAML file",
+                ? "a byte order mark is allowed only at the start of the file"
+                : "the control character \(codePoint(scalar)) is not allowed in a YAML file",
             span: span,
             help: "delete it; inside double quotes it can be written \\u\(codePoint(scalar).dropFirst(2))"
         )
@@ -125,8 +125,8 @@ extension Diagnostic {
             severity: .error,
             message: "the invisible character \(codePoint(scalar)) changes the direction of the text around it",
             span: span,
-            help: "delete it: what people read would not be what is run; "
-                + "inside double quotes it can be written \\u\(codePoint(scalar).dropFirst(2))"
+            help: "delete it, because the displayed text could differ from what runs; inside double quotes it can "
+                + "be written \\u\(codePoint(scalar).dropFirst(2))"
         )
     }
 
@@ -134,7 +134,7 @@ extension Diagnostic {
         Self(
             code: Code(6),
             severity: .error,
-            message: "the invisible character \(codePoint(scalar)) makes this another word than the one people read",
+            message: "this word contains the invisible character \(codePoint(scalar))",
             span: span,
             help: "delete it; inside double quotes it can be written \\u\(codePoint(scalar).dropFirst(2))"
         )
@@ -146,7 +146,7 @@ extension Diagnostic {
             severity: .error,
             message: "the line is indented with a no-break space",
             span: span,
-            help: "indent with plain spaces; text that was copied from a page or a chat often has others"
+            help: "indent with plain spaces; text copied from a web page or a chat often has no-break spaces"
         )
     }
 
@@ -154,9 +154,9 @@ extension Diagnostic {
         Self(
             code: Code(7),
             severity: .error,
-            message: "\(codePoint(scalar)) ends a line for some programs and not for others",
+            message: "\(codePoint(scalar)) is a line break for some programs but not for others",
             span: span,
-            help: "end the line as all others, or inside double quotes write \\u\(codePoint(scalar).dropFirst(2))"
+            help: "use a normal line break, or inside double quotes write \\u\(codePoint(scalar).dropFirst(2))"
         )
     }
 

@@ -11,7 +11,7 @@ extension Diagnostic {
         return Self(
             code: Code(1),
             severity: .error,
-            message: hasText ? "there is nothing in the file but comments" : "the file is empty",
+            message: hasText ? "the file contains only comments" : "the file is empty",
             span: .wholeFile(file.path)
         )
     }
@@ -22,7 +22,7 @@ extension Diagnostic {
             severity: .error,
             message: "lists and mappings are nested more than \(limit) levels deep here",
             span: span,
-            help: "nothing in a runbook needs that many; look for brackets that are never closed"
+            help: "check for brackets that are never closed"
         )
     }
 
@@ -30,7 +30,7 @@ extension Diagnostic {
         Self(
             code: Code(9),
             severity: .error,
-            message: "the file holds more than \(limit) values",
+            message: "the file has more than \(limit) values",
             span: span,
             help: "split it into several files"
         )
@@ -40,9 +40,9 @@ extension Diagnostic {
         Self(
             code: Code(9),
             severity: .error,
-            message: "one mapping has more than \(limit) keys here",
+            message: "this mapping has more than \(limit) keys",
             span: span,
-            help: "nothing that is read here has that many; look at what wrote the file"
+            help: "check the program that generated the file"
         )
     }
 
@@ -52,7 +52,7 @@ extension Diagnostic {
             severity: .error,
             message: "a second document starts here",
             span: span,
-            help: "keep one document in a file"
+            help: "use one document per file"
         )
     }
 
@@ -86,7 +86,7 @@ extension Diagnostic {
             severity: .error,
             message: "\(kindName) cannot be a key",
             span: span,
-            help: "quote it if it is meant as text, as '${{ … }}' must be where a value starts with '{' or '['"
+            help: "quote it if it is meant as text; inside '{ }' and '[ ]', '${{ … }}' must be quoted"
         )
     }
 
@@ -104,9 +104,9 @@ extension Diagnostic {
         Self(
             code: Code(16),
             severity: .error,
-            message: "'<<' merges keys that are written elsewhere, which this file may not do",
+            message: "the merge key '<<' is not allowed in this file",
             span: span,
-            help: "write the keys out, so that whoever reads the file sees what it does"
+            help: "write out the keys, so that readers can see what the file does"
         )
     }
 
@@ -114,7 +114,7 @@ extension Diagnostic {
         Self(
             code: Code(17),
             severity: .error,
-            message: "'<<' can merge mappings only, and this is \(kindName)",
+            message: "'<<' can merge only mappings, but this is \(kindName)",
             span: span,
             help: "write '<<: *anchor', or '<<: [*first, *second]'"
         )
@@ -125,12 +125,13 @@ extension Diagnostic {
         // `*base.monitoring` looks like a part of `&base`, and is another name altogether.
         let whole = name.firstIndex(of: ".").map { String(name[..<$0]) }
         let part = whole.flatMap { whole in
-            known.contains(whole) ? "'&\(shortened(whole))' has no parts: anchor the part itself, and repeat that" : nil
+            known.contains(whole)
+                ? "an alias cannot select a part of '&\(shortened(whole))'; give that part its own anchor" : nil
         }
         return Self(
             code: Code(18),
             severity: .error,
-            message: "no '&\(shortened(name))' stands above this alias",
+            message: "the anchor '&\(shortened(name))' is not defined before this alias",
             span: span,
             help: part ?? suggestion ?? "quote the value if it is meant to start with '*'"
         )
@@ -140,10 +141,10 @@ extension Diagnostic {
         Self(
             code: Code(19),
             severity: .error,
-            message: "'*\(shortened(name))' stands inside the value that it repeats",
+            message: "'*\(shortened(name))' is inside the value that it refers to",
             span: span,
             notes: [Note(message: "the value starts here", span: anchor)],
-            help: "repeat a smaller part, or write it out"
+            help: "refer to a smaller part, or write it out"
         )
     }
 
@@ -153,8 +154,8 @@ extension Diagnostic {
             severity: .error,
             message: "aliases expand to more than \(limit) values",
             span: span,
-            notes: [Note(message: "what this alias repeats", span: anchor)],
-            help: "write values out instead of repeating repetitions"
+            notes: [Note(message: "the anchor is here", span: anchor)],
+            help: "write out the values instead of nesting aliases"
         )
     }
 
@@ -162,7 +163,7 @@ extension Diagnostic {
         Self(
             code: Code(26),
             severity: .error,
-            message: "a space is missing behind the ':' in '\(shortened(text))'",
+            message: "a space is missing after the ':' in '\(shortened(text))'",
             span: span,
             help: "write '\(shortened(name)): …'"
         )
@@ -176,7 +177,8 @@ extension Diagnostic {
             code: Code(33),
             severity: .warning,
             message:
-                "'\(shortened(scalar.text))' is text here, and \(scalar.ambiguity ?? "something else") to older YAML readers",
+                "'\(shortened(scalar.text))' is text here, but older YAML parsers read it as "
+                + "\(scalar.ambiguity ?? "another type")",
             span: scalar.span,
             help: "put it in quotes"
         )

@@ -120,7 +120,7 @@ extension Diagnostic {
             severity: .error,
             message: "line \(line) is longer than \(limit >> 10) KiB",
             span: .wholeFile(path),
-            help: "keep what is that long in a file of its own, where the command finds it"
+            help: "move the long value to a separate file that the command reads"
         )
     }
 
@@ -131,7 +131,7 @@ extension Diagnostic {
             severity: .error,
             message: "the byte 0x\(digits.count < 2 ? "0" : "")\(digits) is not UTF-8",
             span: span,
-            help: "save the file as UTF-8; an editor may call its present encoding Latin-1 or Windows-1252"
+            help: "save the file as UTF-8; its current encoding may be Latin-1 or Windows-1252"
         )
     }
 

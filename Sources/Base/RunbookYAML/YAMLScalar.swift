@@ -62,7 +62,7 @@ extension YAMLScalar {
 
         package var kindName: String {
             switch self {
-            case .null: "nothing"
+            case .null: "empty"
             case .bool: "a boolean"
             case .int, .double: "a number"
             case .string: "text"

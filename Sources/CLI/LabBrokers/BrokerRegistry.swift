@@ -58,7 +58,9 @@ package struct BrokerRegistry: Sendable {
         var lock = Self.wholeFile
         guard fcntl(descriptor, Self.setLock, &lock) == 0 else {
             close(descriptor)
-            throw Refusal(description: "another process is the \(asVoter ? "controller" : "broker") \(id)")
+            throw Refusal(
+                description: "another process is already running as \(asVoter ? "controller" : "broker") \(id)"
+            )
         }
         let line = "\(getpid())\n"
         _ = pwrite(descriptor, line, line.utf8.count, 0)

@@ -35,7 +35,7 @@ package final class LabBroker: Sendable {
         onFailure: @escaping @Sendable (String) -> Void = { _ in }
     ) throws(BrokerRegistry.Refusal) {
         guard let place = setting.places[setting.id] else {
-            throw BrokerRegistry.Refusal(description: "the broker \(setting.id) is none of those that are named")
+            throw BrokerRegistry.Refusal(description: "broker \(setting.id) is not in the list of brokers")
         }
         let failed = try Self.prepare(setting)
         let listener = try KafkaListener(place)

@@ -25,10 +25,10 @@ struct EngineConfiguration: Sendable {
           - { name: you, unix_user: \(Self.quote(self.unixUser)), roles: \(self.roles) }
           - { name: dana, roles: \(self.roles) }
           - { name: lin, roles: [sre] }
-        security: { speak_for_others: true, requester_may_approve: true }   # anybody may approve for anybody: for practice alone
+        security: { speak_for_others: true, requester_may_approve: true }   # only for the lab
         notifications: { channels: { oncall: { kind: file, path: \(Self.quote(self.layout.notices)) } } }
         store: { folder: \(Self.quote(self.layout.store)) }
-        # What 'selfheal serve RUNBOOK…' looks at and whom it asks; a real cluster is looked at less often.
+        # Settings for 'selfheal serve RUNBOOK…'. Probe a real cluster less often.
         monitoring: { interval: 2s, timeout: 1500ms }
         watch: { channels: [oncall], ask: { from: ["role:sre"] } }
 

@@ -28,7 +28,7 @@ package struct LabCluster: Sendable {
         } catch {
             throw LabError(
                 .couldNotStart,
-                "the thread that asks the members could not be started: \(error)"
+                "cannot start the probe thread: \(error)"
             )
         }
     }
@@ -103,7 +103,7 @@ package struct LabCluster: Sendable {
     ) throws(LabError) -> LabRecord.Host {
         guard let host = hosts.first(where: { $0.name == name }) else {
             let names = hosts.map(\.name).joined(separator: ", ")
-            throw LabError(.unknownName, "there is no \(what) '\(name)'; there are \(names)")
+            throw LabError(.unknownName, "unknown \(what) '\(name)'; available: \(names)")
         }
         return host
     }

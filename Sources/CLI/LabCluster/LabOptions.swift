@@ -70,7 +70,7 @@ package struct LabOptions: Hashable, Sendable {
         guard self.folder.hasPrefix("/"), self.folder.count > 1, !self.folder.hasSuffix("/") else {
             throw LabError(
                 .badOption,
-                "'\(self.folder)' is not an absolute path without a slash at its end"
+                "'\(self.folder)' must be an absolute path without a trailing slash"
             )
         }
         let plain = self.folder.utf8.allSatisfy { byte in
@@ -84,23 +84,24 @@ package struct LabOptions: Hashable, Sendable {
         guard plain, !self.folder.split(separator: "/").contains("..") else {
             throw LabError(
                 .badOption,
-                "the folder '\(self.folder)' may have letters, digits and . _ / + @ - alone; choose another one"
+                "the path '\(self.folder)' may contain only letters, digits and . _ / + @ -; choose another "
+                    + "directory"
             )
         }
         guard self.members == 3 || self.members == 5 else {
             throw LabError(
                 .badOption,
-                "an ensemble of \(self.members) is not offered; ask for 3 or 5 members"
+                "the ensemble must have 3 or 5 members, not \(self.members)"
             )
         }
         guard (0...Self.brokersLimit).contains(self.brokers) else {
             throw LabError(
                 .badOption,
-                "\(self.brokers) brokers are not offered; ask for 0 to \(Self.brokersLimit)"
+                "the number of brokers must be 0 to \(Self.brokersLimit), not \(self.brokers)"
             )
         }
         guard self.brokers == 0 || !self.standInCommand.isEmpty else {
-            throw LabError(.badOption, "brokers need a command that stands in for them")
+            throw LabError(.badOption, "stand-in brokers need a command to run")
         }
         try self.kafka?.validate(members: self.members, brokers: self.brokers)
     }

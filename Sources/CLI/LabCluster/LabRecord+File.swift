@@ -9,8 +9,8 @@ extension LabRecord {
         guard let bytes = Files.read(layout.record) else {
             throw LabError(
                 .notALab,
-                "'\(layout.folder)' holds no finished practice cluster; start one with 'selfheal lab up\(layout.option)', "
-                    + "or clear the remains with 'selfheal lab down\(layout.option)'"
+                "'\(layout.folder)' does not contain a complete lab; start one with 'selfheal lab "
+                    + "up\(layout.option)', or clean up with 'selfheal lab down\(layout.option)'"
             )
         }
         do {
@@ -20,8 +20,8 @@ extension LabRecord {
             guard record.format == Self.currentFormat else {
                 throw LabError(
                     .notALab,
-                    "'\(layout.record)' has format \(record.format) and this is a program for \(Self.currentFormat); "
-                        + "use the version that built it to take it down"
+                    "'\(layout.record)' has format \(record.format), but this version supports format "
+                        + "\(Self.currentFormat); remove the lab with the version that created it"
                 )
             }
             return record

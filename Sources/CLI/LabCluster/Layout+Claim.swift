@@ -9,7 +9,7 @@ import RunVocabulary
 /// The default folder has a name that anybody could guess in a place where anybody may write, so the owner is checked
 /// and links are not followed.
 extension Layout {
-    private static let markerText = "A practice cluster of selfheal. Remove it with 'selfheal lab down'.\n"
+    private static let markerText = "A selfheal lab. Remove it with 'selfheal lab down'.\n"
 
     /// What a command needs to be about this lab: nothing, or its folder.
     package var option: String {
@@ -20,18 +20,18 @@ extension Layout {
     func claim() throws(LabError) {
         if mkdir(self.folder, 0o700) != 0 {
             guard errno == EEXIST else {
-                throw LabError(.file, "the folder '\(self.folder)' cannot be made: \(Files.reason())")
+                throw LabError(.file, "the directory '\(self.folder)' cannot be created: \(Files.reason())")
             }
             try self.requireOwnFolder(else: .folderTaken)
             guard !Files.exists(self.marker) else {
                 throw LabError(
                     .folderTaken,
-                    "there is a practice cluster in '\(self.folder)' already; "
-                        + "take it down with 'selfheal lab down\(self.option)' first"
+                    "there is already a lab in '\(self.folder)'; remove it first with 'selfheal lab "
+                        + "down\(self.option)'"
                 )
             }
             guard Files.names(in: self.folder).isEmpty else {
-                throw LabError(.folderTaken, "the folder '\(self.folder)' is not empty; choose another one")
+                throw LabError(.folderTaken, "the directory '\(self.folder)' is not empty; choose another one")
             }
         }
         // Of two that come at the same time, one makes the marker.
@@ -42,22 +42,22 @@ extension Layout {
         guard Files.exists(self.folder) else {
             throw LabError(
                 .notALab,
-                "there is no practice cluster in '\(self.folder)'; start one with 'selfheal lab up\(self.option)'"
+                "there is no lab in '\(self.folder)'; start one with 'selfheal lab up\(self.option)'"
             )
         }
         try self.requireOwnFolder(else: .notALab)
         guard Files.exists(self.marker) else {
-            throw LabError(.notALab, "'\(self.folder)' is not a practice cluster; it is left alone")
+            throw LabError(.notALab, "'\(self.folder)' is not a lab, so it was not changed")
         }
     }
 
     private func requireOwnFolder(else code: LabError.Code) throws(LabError) {
         var status = stat()
         guard lstat(self.folder, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
-            throw LabError(code, "'\(self.folder)' is not a folder; choose another one")
+            throw LabError(code, "'\(self.folder)' is not a directory; choose another one")
         }
         guard status.st_uid == geteuid() else {
-            throw LabError(code, "'\(self.folder)' belongs to another user; choose another folder")
+            throw LabError(code, "'\(self.folder)' belongs to another user; choose another directory")
         }
     }
 }

@@ -17,13 +17,13 @@ enum ServiceCommand {
     static func text(layout: Layout, programs: Programs, hasRealKafka: Bool = false) -> String {
         #"""
         #!/bin/sh
-        # Stands where systemctl would: starts and stops one service of one practice host.
+        # Replaces systemctl: starts and stops one service on one lab host.
         #
         #   SELFHEAL_LAB_HOST=zk1 service NAME start|stop|restart|status
         #
-        # sshd sets SELFHEAL_LAB_HOST for whoever logs in to a host. 'start' returns when the daemon was launched, not
-        # when it serves; starting what runs and stopping what does not are both fine.
-        # Exit status: 0 done or running, 1 could not, 2 asked wrongly, 3 not running, 4 no such service, 5 a program is
+        # sshd sets SELFHEAL_LAB_HOST for every login. 'start' returns once the daemon is launched, before it is serving.
+        # Starting a running service and stopping a stopped one both succeed.
+        # Exit status: 0 done or running, 1 failed, 2 wrong usage, 3 not running, 4 no such service, 5 a program is
         # missing.
         set -u
 
@@ -58,7 +58,7 @@ enum ServiceCommand {
             # Its own session, so that the end of the login that started it does not end it.
             "$setsid" sh "$daemon" run </dev/null >>"$home/log/$name.log" 2>&1 9>&- &
             pid=$!
-            since=$(began "$pid") || refuse 1 "$name on $host ended at once; see $home/log/$name.log"
+            since=$(began "$pid") || refuse 1 "$name on $host exited immediately; see $home/log/$name.log"
             echo "$pid $since" >"$pidfile.new" && mv "$pidfile.new" "$pidfile" || refuse 1 "cannot write $pidfile"
             echo "$name on $host started (pid $pid)"
         }
@@ -99,11 +99,11 @@ enum ServiceCommand {
         [ $# -eq 2 ] || refuse 2 'usage: service NAME start|stop|restart|status'
         name=$1
         host=${SELFHEAL_LAB_HOST:-}
-        [ -n "$host" ] || refuse 2 'SELFHEAL_LAB_HOST is not set, so this is none of the practice hosts'
-        case $host in *[!a-z0-9]*) refuse 2 "'$host' is not a practice host" ;; esac
+        [ -n "$host" ] || refuse 2 'SELFHEAL_LAB_HOST is not set, so this is not a lab host'
+        case $host in *[!a-z0-9]*) refuse 2 "'$host' is not a lab host" ;; esac
         case $name in '' | *[!a-z0-9_]*) refuse 4 "'$name' is not a service" ;; esac
         home=$lab/hosts/$host
-        [ -d "$home" ] || refuse 2 "'$host' is not a practice host"
+        [ -d "$home" ] || refuse 2 "'$host' is not a lab host"
         daemon=$home/services/$name
         [ -f "$daemon" ] || refuse 4 "$host has no service '$name'"
         pidfile=$home/run/$name.pid
@@ -114,11 +114,11 @@ enum ServiceCommand {
         cd "$home" || refuse 1 "cannot enter $home"
         umask 077
 
-        # One caller at a time. The daemon does not inherit the lock, or nobody could stop it.
+        # One caller at a time. The daemon must not inherit the lock, or it could never be stopped.
         exec 9>"$home/run/$name.lock"
         "$flock" 9 || refuse 1 "cannot lock $home/run/$name.lock"
 
-        # What was really asked of the hosts, and when; whoever tests an engine compares what it says with this.
+        # The ledger records every request, so that tests can compare it with the engine's journal.
         case $2 in
             start | stop | restart) printf '%s %s %s %s\n' "$(date +%s.%N)" "$host" "$name" "$2" >>"$lab/ledger" ;;
         esac
@@ -148,7 +148,7 @@ enum ServiceCommand {
         }
         return #"""
             #!/bin/sh
-            # \#(title). Run by the service command alone.
+            # \#(title). Only the service command runs this script.
             missing() {
                 printf 'service: %s is missing; install it with: apt-get install %s\n' "$1" "$2" >&2
                 exit 5

@@ -55,7 +55,7 @@ enum CELExchange {
     static func bindings(_ root: YAMLNode) throws(ParseError) -> [(name: String, value: CELValue)] {
         guard let pairs = root.mapping else {
             throw ParseError(
-                message: "bindings are a mapping of names to values, not \(root.kindName)",
+                message: "bindings must be a mapping of names to values, not \(root.kindName)",
                 span: root.span
             )
         }
@@ -121,7 +121,7 @@ enum CELExchange {
             default: .optional(node.isNull ? nil : try self.value(node))
             }
         guard let value else {
-            throw ParseError(message: "'\(text.prefix(64))' is no value of type \(type)", span: node.span)
+            throw ParseError(message: "'\(text.prefix(64))' is not a valid \(type)", span: node.span)
         }
         return value
     }
@@ -141,7 +141,7 @@ enum CELExchange {
         var entries: [CELMap.Entry] = []
         for node in nodes {
             guard let key = node["key"], let value = node["value"] else {
-                throw ParseError(message: "an entry of a map has a 'key' and a 'value'", span: node.span)
+                throw ParseError(message: "a map entry needs a 'key' and a 'value'", span: node.span)
             }
             entries.append(CELMap.Entry(try self.value(key), try self.value(value)))
         }

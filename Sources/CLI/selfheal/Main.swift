@@ -42,7 +42,8 @@ enum Main {
             guard let found = commands.first(where: { $0._commandName == word }) else {
                 let names = commands.filter { $0.configuration.shouldDisplay }.map { $0._commandName }
                 let near = DidYouMean.suggestion(for: word, among: names).map { "did you mean '\(path) \($0)'?" }
-                return "'\(path)' has no command '\(word)'\nhelp: \(near ?? "it has \(names.joined(separator: ", "))")"
+                return
+                    "'\(path)' has no command '\(word)'\nhelp: \(near ?? "available: \(names.joined(separator: ", "))")"
             }
             level = found
             path += " \(word)"

@@ -140,10 +140,10 @@ struct RunbookFile {
 
     private static func summary(_ loaded: LoadedConfiguration) -> String {
         let nodes = loaded.configuration.map { ", \($0.inventory.nodes.count.counted("node"))" } ?? ""
-        let environment = loaded.environment.map { " of the environment '\($0)'" } ?? ""
+        let environment = loaded.environment.map { " for the environment '\($0)'" } ?? ""
         let names = loaded.incomplete.map { "\($0.name) (\($0.missing.joined(separator: ", ")))" }
             .joined(separator: ", ")
-        let channels = names.isEmpty ? "" : ", channels that lack variables of the environment here: \(names)"
+        let channels = names.isEmpty ? "" : ", channels with unset environment variables: \(names)"
         return "a configuration\(environment)\(nodes)\(channels), "
     }
 
@@ -190,7 +190,7 @@ extension Diagnostic {
             severity: .error,
             message: "'\(path)' cannot be read: \(reason)",
             span: .wholeFile(path),
-            help: "give the path of a runbook's file"
+            help: "give the path of a runbook file"
         )
     }
 }

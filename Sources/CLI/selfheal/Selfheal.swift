@@ -20,15 +20,15 @@ struct Selfheal: AsyncParsableCommand {
             ),
             CommandGroup(name: "Runs", subcommands: [Run.self, Resume.self, Runs.self, Show.self, ReplayCommand.self]),
             CommandGroup(
-                name: "The watch",
+                name: "Daemon",
                 subcommands: [Serve.self, Logs.self, Why.self, FreezeCommand.self, Unfreeze.self]
             ),
             CommandGroup(
-                name: "Surroundings",
+                name: "Setup",
                 subcommands: [ConfigCommand.self, DoctorCommand.self, ProbeCommand.self]
             ),
-            CommandGroup(name: "People", subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self]),
-            CommandGroup(name: "Practice", subcommands: [Lab.self]),
+            CommandGroup(name: "Operator", subcommands: [Approve.self, Deny.self, Cancel.self, Settle.self]),
+            CommandGroup(name: "Lab", subcommands: [Lab.self]),
         ]
     )
 }

@@ -25,7 +25,7 @@ enum TestFiles {
             return .success([path])
         }
         guard access(beside, F_OK) == 0 else {
-            return .failure(TextFile.Problem(reason: "there is no '\(beside)' beside it"))
+            return .failure(TextFile.Problem(reason: "there is no '\(beside)' next to it"))
         }
         return .success([beside])
     }

@@ -48,7 +48,7 @@ enum TextFile {
             return .failure(self.lastProblem)
         }
         guard status.st_mode & S_IFMT == S_IFREG else {
-            return .failure(Problem(reason: "it is no file"))
+            return .failure(Problem(reason: "it is not a regular file"))
         }
         return self.read(path)
     }

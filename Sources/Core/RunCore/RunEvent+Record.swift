@@ -140,13 +140,13 @@ extension RunEvent {
     /// - Throws: ``ReplayError`` when the kind is not known or the body is not what this kind has.
     package init(_ record: EventRecord) throws(ReplayError) {
         guard let kind = Kind(rawValue: record.kind) else {
-            throw ReplayError("this version knows no event of the kind '\(record.kind)'")
+            throw ReplayError("this version does not support the event kind '\(record.kind)'")
         }
         let body: JSON
         do {
             body = try JSON(parsing: record.body)
         } catch {
-            throw ReplayError("the event is damaged: \(error)")
+            throw ReplayError("the event is corrupt: \(error)")
         }
         let reader = RecordReader(body: body, kind: record.kind)
         let at = record.at
@@ -180,7 +180,7 @@ struct RecordReader {
 
     func text(_ name: String) throws(ReplayError) -> String {
         guard let text = self.body[name]?.stringValue else {
-            throw ReplayError("an event '\(self.kind)' has no text '\(name)'")
+            throw ReplayError("the event '\(self.kind)' has no string '\(name)'")
         }
         return text
     }
@@ -221,7 +221,7 @@ struct RecordReader {
             var facts: [String: Fact] = [:]
             for member in json["facts"]?.members ?? [] {
                 guard let fact = Fact(json: member.value) else {
-                    throw ReplayError("an event '\(self.kind)' has a fact '\(member.name)' that is none")
+                    throw ReplayError("the event '\(self.kind)' has an invalid fact '\(member.name)'")
                 }
                 facts[member.name] = fact
             }
@@ -288,7 +288,7 @@ extension CommandReport {
             // Records of older engines do not say: the worse is taken for true.
             let mayStillRun = reader.body["may_still_run"]?.boolValue ?? true
             ending = .inDoubt(reason: try reader.text("reason"), mayStillRun: mayStillRun)
-        case let other: throw ReplayError("a command cannot have ended by '\(other)'")
+        case let other: throw ReplayError("unknown command ending '\(other)'")
         }
         self.init(
             ending,
@@ -315,7 +315,7 @@ extension Vote {
 
     fileprivate init(_ reader: RecordReader) throws(ReplayError) {
         guard let decision = Decision(rawValue: try reader.text("decision")) else {
-            throw ReplayError("a vote is granted or denied")
+            throw ReplayError("a vote must be granted or denied")
         }
         self.init(
             person: PersonName(try reader.text("person")),

@@ -70,7 +70,7 @@ package struct RunMachine: Hashable, Sendable {
             self.stage = .over(.failed)
             self.context.ask(for: .finish(.failed, reason: reason))
         case (.ready, _):
-            throw ReplayError("a run begins with 'started'")
+            throw ReplayError("the first event of a run must be 'started'")
         case (.over, .settled(let key, let settlement, _)):
             self.settleWhatIsLeft(key, settlement)
         case (.over, _):
@@ -132,11 +132,11 @@ package struct RunMachine: Hashable, Sendable {
             return
         }
         guard !runbook.isCancelled else {
-            self.context.note(.ignored(.notWaitedFor("the run is being cancelled already")))
+            self.context.note(.ignored(.notWaitedFor("the run is already being cancelled")))
             return
         }
         guard !runbook.isAtItsEnd else {
-            self.context.note(.ignored(.notWaitedFor("the run is at its end: only 'finally' is left")))
+            self.context.note(.ignored(.notWaitedFor("the run is finishing: only 'finally' is left")))
             return
         }
         var reason = "cancelled by \(person)" + (because.isEmpty ? "" : ": \(because)")
@@ -154,7 +154,7 @@ package struct RunMachine: Hashable, Sendable {
             doubt.step == key && (settlement.target == nil || doubt.target == settlement.target)
         }
         guard !left.isEmpty else {
-            self.context.note(.ignored(.settlement(key, reason: "nothing is in doubt there")))
+            self.context.note(.ignored(.settlement(key, reason: "that step has no command in doubt")))
             return
         }
         for doubt in left {
@@ -178,7 +178,7 @@ package struct RunMachine: Hashable, Sendable {
                 doubt.step == key && (settlement.target == nil || doubt.target == settlement.target)
             }
             if !isInDoubt {
-                self.context.note(.ignored(.settlement(key, reason: "nothing is in doubt there")))
+                self.context.note(.ignored(.settlement(key, reason: "that step has no command in doubt")))
             }
         default: break
         }

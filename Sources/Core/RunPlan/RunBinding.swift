@@ -152,7 +152,7 @@ extension SecretReference: Codable {
         guard let reference = SecretReference(text: text) else {
             throw DecodingError.dataCorruptedError(
                 in: container,
-                debugDescription: "this is no place of a secret"
+                debugDescription: "this is not a reference to a secret"
             )
         }
         self = reference

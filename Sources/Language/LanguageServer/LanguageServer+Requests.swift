@@ -13,9 +13,9 @@ extension LanguageServer {
         }
         switch (self.state, method) {
         case (.fresh, "initialize"): return self.initialize(parameters)
-        case (.fresh, _): throw Failure(code: -32_002, message: "the first request is 'initialize'")
+        case (.fresh, _): throw Failure(code: -32_002, message: "the first request must be 'initialize'")
         case (.ready, "initialize"): throw Failure(code: -32_600, message: "'initialize' was sent already")
-        case (.shutDown, _): throw Failure(code: -32_600, message: "nothing is answered after 'shutdown'")
+        case (.shutDown, _): throw Failure(code: -32_600, message: "no requests are accepted after 'shutdown'")
         case (.ready, "shutdown"):
             self.state = .shutDown
             return .null
@@ -27,7 +27,7 @@ extension LanguageServer {
         case (.ready, "textDocument/rename"): return try self.rename(parameters)
         case (.ready, "textDocument/documentSymbol"): return try self.symbols(parameters)
         case (.ready, "textDocument/codeAction"): return try self.codeActions(parameters)
-        case (.ready, _): throw Failure(code: -32_601, message: "there is no method '\(method)' here")
+        case (.ready, _): throw Failure(code: -32_601, message: "unknown method '\(method)'")
         }
     }
 

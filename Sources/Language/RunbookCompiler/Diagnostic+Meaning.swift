@@ -29,9 +29,9 @@ extension Diagnostic {
     static func unknownWord(_ word: String, for key: String, at span: SourceSpan, known: [String]) -> Self {
         self.error(
             104,
-            "'\(word)' is no value of '\(key)'",
+            "'\(word)' is not a valid value for '\(key)'",
             at: span,
-            help: "it is one of \(known.joined(separator: ", "))",
+            help: "use one of \(known.joined(separator: ", "))",
             slip: DidYouMean.slip(for: word, among: known)
         )
     }
@@ -39,9 +39,9 @@ extension Diagnostic {
     static func beginsAsNoNodeCan(_ state: String, role: String, at span: SourceSpan) -> Self {
         self.error(
             650,
-            "a node of the role '\(role)' cannot begin '\(state)'",
+            "'\(state)' is not a valid initial state for the role '\(role)'",
             at: span,
-            help: "data that is behind or lost is told of members of a ZooKeeper ensemble; others begin up, down or cut"
+            help: "only ZooKeeper members can be 'behind' or 'lost'; other nodes start as 'up', 'down' or 'cut'"
         )
     }
 
@@ -50,16 +50,16 @@ extension Diagnostic {
             650,
             "not every node of '\(selection)' can be 'behind'",
             at: span,
-            help: "what was written last is on a majority: add how the others are, such as [behind, down]"
+            help: "a majority always has the latest data; add another state, such as [behind, down]"
         )
     }
 
     static func notTwoSteps(_ count: Int, at span: SourceSpan) -> Self {
         self.error(
             270,
-            "'together' names two steps, and this names \(count)",
+            "'together' needs two steps, not \(count)",
             at: span,
-            help: "write 'together: [one, other]'; a step named twice must never have two acts under way"
+            help: "write 'together: [one, other]'; name a step twice to forbid two of its commands at once"
         )
     }
 
@@ -90,14 +90,14 @@ extension Diagnostic {
                 202,
                 "step '\(name)' is not in \(here)",
                 at: span,
-                help: "a jump stays in its own list of steps"
+                help: "a step can only jump to a step in the same list"
             )
         }
         return self.error(
             201,
             "there is no step '\(name)'",
             at: span,
-            help: "the steps here are \(known.prefix(12).joined(separator: ", "))",
+            help: "available steps: \(known.prefix(12).joined(separator: ", "))",
             slip: DidYouMean.slip(for: name, among: known)
         )
     }
@@ -107,14 +107,14 @@ extension Diagnostic {
             203,
             "step '\(name)' can never be reached",
             at: span,
-            help: "lead to it with 'next' or a route, or take it out"
+            help: "point a 'next' or a route to it, or remove it"
         )
     }
 
     static func unboundedLoop(from: String, to: String, at span: SourceSpan, target: SourceSpan) -> Self {
         self.error(
             204,
-            "'\(from)' jumps back to '\(to)' without a bound",
+            "'\(from)' jumps back to '\(to)' without a limit",
             at: span,
             notes: [Note(message: "the loop begins here", span: target)],
             help: "give '\(to)' a 'max_visits: 3'"
@@ -122,7 +122,7 @@ extension Diagnostic {
     }
 
     static func reservedName(_ name: String, at span: SourceSpan) -> Self {
-        self.error(205, "'\(name)' means something to the language", at: span, help: "choose another name")
+        self.error(205, "'\(name)' is a reserved name", at: span, help: "choose another name")
     }
 
     static func hiddenName(_ name: String, at span: SourceSpan, first: SourceSpan) -> Self {
@@ -148,7 +148,7 @@ extension Diagnostic {
     static func emptySelection(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             209,
-            "selection '\(name)' selects nothing in particular",
+            "selection '\(name)' has no criteria",
             at: span,
             help: "give it a 'role', a 'datacenter' or 'nodes'"
         )
@@ -158,7 +158,7 @@ extension Diagnostic {
     static func expressionAsNode(_ text: String, at span: SourceSpan) -> Self {
         self.error(
             248,
-            "'\(text)' is taken as the name of a node, not as the parameter",
+            "'\(text)' is read as a node name, not as a parameter",
             at: span,
             help: "write nodes: [\"${{ \(text) }}\"]"
         )
@@ -173,11 +173,11 @@ extension Diagnostic {
     static func nobodyGives(_ name: String, isSecret: Bool, at span: SourceSpan) -> Self {
         self.error(
             263,
-            "nobody gives '\(name)' when a trigger fires",
+            "the parameter '\(name)' has no value when a trigger starts the run",
             at: span,
             help: isSecret
-                ? "let a channel or a local command that the configuration gives the secret do what needs it, or start the runbook by hand alone"
-                : "give it a default, or let each trigger bring its value under 'parameters:'"
+                ? "triggers cannot provide secrets; give the secret to a channel or a local command in the configuration, or start the runbook only manually"
+                : "give it a default, or set it under 'parameters:' in each trigger"
         )
     }
 
@@ -186,68 +186,68 @@ extension Diagnostic {
     }
 
     static func valuesWithoutEnum(_ what: String, _ name: String, at span: SourceSpan) -> Self {
-        self.error(212, "\(what) '\(name)' is no enum and has values", at: span, help: "write 'type: enum'")
+        self.error(212, "\(what) '\(name)' has 'values' but is not an enum", at: span, help: "write 'type: enum'")
     }
 
     // MARK: Verbs
 
     static func missingTargets(at span: SourceSpan) -> Self {
-        self.error(220, "the step has no targets", at: span, help: "add 'targets: NAME' of a selection")
+        self.error(220, "the step has no targets", at: span, help: "add 'targets:' with the name of a selection")
     }
 
     static func localWithTargets(at span: SourceSpan, local: SourceSpan?) -> Self {
         self.error(
             221,
-            "a local command has no targets",
+            "a local command cannot have targets",
             at: span,
-            notes: [Note(message: "it is local because of this", span: local)],
-            help: "take one of them out"
+            notes: [Note(message: "this makes the command local", span: local)],
+            help: "remove one of them"
         )
     }
 
     static func missingTimeout(of verb: String, at span: SourceSpan) -> Self {
-        self.error(222, "'\(verb)' has no timeout", at: span, help: "say how long it may take: 'timeout: 10m'")
+        self.error(222, "'\(verb)' has no timeout", at: span, help: "add a time limit, such as 'timeout: 10m'")
     }
 
     static func missingSilence(at span: SourceSpan) -> Self {
         self.error(
             223,
-            "the gate does not say what silence means",
+            "'approve' needs 'on_timeout'",
             at: span,
             help: "add 'on_timeout: refused' or 'on_timeout: timed_out'"
         )
     }
 
     static func badApprover(_ text: String, at span: SourceSpan) -> Self {
-        self.error(224, "'\(text)' is nobody who could approve", at: span, help: "write 'role:sre' or 'person:ada'")
+        self.error(224, "'\(text)' is not a valid approver", at: span, help: "write 'role:sre' or 'person:ada'")
     }
 
     static func tooFewApprovers(_ needed: Int, have: Int, at span: SourceSpan) -> Self {
         self.error(
             225,
-            "\(needed) approvals are needed and only \(have) may give one",
+            "\(needed) approvals are needed, but only \(have) may approve",
             at: span,
             help: "name more people, or a role"
         )
     }
 
     static func missingOtherwise(at span: SourceSpan) -> Self {
-        self.error(226, "'choose' does not say what happens otherwise", at: span, help: "add '- otherwise: STEP'")
+        self.error(226, "'choose' needs 'otherwise'", at: span, help: "add '- otherwise: STEP'")
     }
 
     static func missingIfUnknown(at span: SourceSpan) -> Self {
         self.error(
             227,
-            "a branch leads to an act, and an unknown condition is not provided for",
+            "'choose' needs 'if_unknown' because a branch runs a command",
             at: span,
-            help: "add '- if_unknown: STEP'; what cannot be told must not decide"
+            help: "add '- if_unknown: STEP' to choose the step that follows if a condition is unknown"
         )
     }
 
     static func missingEffect(at span: SourceSpan) -> Self {
         self.error(
             228,
-            "the command does not say what it does to its targets",
+            "the command needs an 'effect'",
             at: span,
             help: "add 'effect:' with one of \(EffectClass.allCases.map(\.rawValue).joined(separator: ", "))"
         )
@@ -258,25 +258,25 @@ extension Diagnostic {
             229,
             "the effect is '\(implied.rawValue)', not '\(declared.rawValue)'",
             at: span,
-            help: "'do' implies the effect: take 'effect' out"
+            help: "'do' implies the effect; remove 'effect'"
         )
     }
 
     static func interpolationInScript(at span: SourceSpan) -> Self {
         self.error(
             230,
-            "nothing is interpolated in a script",
+            "'${{ }}' is not allowed in a script",
             at: span,
-            help: "pass the value by 'env:' and use it as \"$NAME\""
+            help: "pass the value in 'env:' and use it as \"$NAME\""
         )
     }
 
     static func badEnvironmentName(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             231,
-            "'\(name)' cannot name an environment variable",
+            "'\(name)' is not a valid environment variable name",
             at: span,
-            help: "use letters, digits and '_', a digit not first"
+            help: "use letters, digits and '_', and do not start with a digit"
         )
     }
 
@@ -292,32 +292,32 @@ extension Diagnostic {
     static func retryOfNever(at span: SourceSpan, repeating: SourceSpan?) -> Self {
         self.error(
             233,
-            "a command that is never repeated cannot be retried",
+            "a command with 'repeat: never' cannot be retried",
             at: span,
-            notes: [Note(message: "it is never repeated because of this", span: repeating)],
-            help: "take one of them out"
+            notes: [Note(message: "this forbids repeating it", span: repeating)],
+            help: "remove one of them"
         )
     }
 
     static func keyWithoutEffect(_ key: String, verb: String, at span: SourceSpan, help: String) -> Self {
-        self.error(234, "'\(key)' means nothing beside '\(verb)'", at: span, help: help)
+        self.error(234, "'\(key)' has no effect with '\(verb)'", at: span, help: help)
     }
 
     static func valueOfAnotherType(_ name: String, _ before: CELType, _ now: CELType, at span: SourceSpan) -> Self {
         self.error(
             307,
-            "'\(name)' is \(now) here, and was \(before) before",
+            "'\(name)' is \(now) here, but was \(before) before",
             at: span,
-            help: "give one of them another name"
+            help: "rename one of them"
         )
     }
 
     static func notAList(_ type: CELType, at span: SourceSpan) -> Self {
         self.error(
             235,
-            "the elements are \(type), not a list",
+            "'in' is \(type), not a list",
             at: span,
-            help: "give 'in' an expression that is a list"
+            help: "give 'in' an expression that returns a list"
         )
     }
 
@@ -326,7 +326,7 @@ extension Diagnostic {
             236,
             "the targets cannot be sorted by \(type)",
             at: span,
-            help: "sort by a number, a text or a condition: 'order: target.id == 1' puts those for which it holds last"
+            help: "sort by a number, a string or a condition; 'order: target.id == 1' puts the matching targets last"
         )
     }
 
@@ -334,10 +334,10 @@ extension Diagnostic {
     static func toldToNobody(_ verb: String, at span: SourceSpan) -> Self {
         self.error(
             237,
-            "this '\(verb)' tells nobody: the list of channels is empty",
+            "this '\(verb)' sends no notification, because its list of channels is empty",
             at: span,
             help: "name a channel of the configuration, such as 'channels: [oncall]'"
-                + (verb == "approve" ? ", or take 'channels' out" : "")
+                + (verb == "approve" ? ", or remove 'channels'" : "")
         )
     }
 
@@ -346,9 +346,9 @@ extension Diagnostic {
     static func idleProperty(_ step: String, at span: SourceSpan) -> Self {
         self.warning(
             464,
-            "'\(step)' sends no command, so that this holds whatever happens",
+            "'\(step)' sends no command, so this property is always true",
             at: span,
-            help: "name the step that acts"
+            help: "name the step that sends the command"
         )
     }
 
@@ -373,8 +373,8 @@ extension ExpressionSyntax {
 extension Diagnostic {
     func meaningText(_ text: String) -> Diagnostic {
         var diagnostic = self
-        let quoting = "a text has quotes of its own inside those of YAML: \"'\(text)'\""
-        diagnostic.help = self.slip.map { "\($0.help) Else \(quoting)" } ?? quoting
+        let quoting = "a string needs its own quotes inside the YAML quotes: \"'\(text)'\""
+        diagnostic.help = self.slip.map { "\($0.help) Otherwise, \(quoting)" } ?? quoting
         return diagnostic
     }
 }

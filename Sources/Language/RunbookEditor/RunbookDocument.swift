@@ -155,26 +155,26 @@ extension RunbookDocument {
 
     package func rename(at offset: Int, to name: String) throws(RenameProblem) -> [TextEdit] {
         guard let index = self.index, let mention = index.mention(at: offset) else {
-            throw RenameProblem(message: "there is no name of a step, parameter, selection or variable here")
+            throw RenameProblem(message: "there is no step, parameter, selection or variable name here")
         }
         guard index.definition(of: mention.symbol) != nil else {
             throw RenameProblem(message: "'\(mention.symbol.name)' is not defined in this file")
         }
         guard !Naming.wordsOfExpressions.contains(name) else {
-            throw RenameProblem(message: "'\(name)' means something else in expressions")
+            throw RenameProblem(message: "'\(name)' is reserved in expressions")
         }
         guard Naming.isName(name) else {
-            throw RenameProblem(message: "'\(name)' is no name: it begins with a-z and goes on with a-z, 0-9 and '_'")
+            throw RenameProblem(message: "'\(name)' is not a valid name: start with a-z, then use a-z, 0-9 and '_'")
         }
         let taken = RunbookIndex.Symbol(kind: mention.symbol.kind, name: name)
         if let other = index.definition(of: taken), name != mention.symbol.name {
-            throw RenameProblem(message: "'\(name)' is defined already, in line \(other.span.start.line)")
+            throw RenameProblem(message: "'\(name)' is already defined on line \(other.span.start.line)")
         }
         let edits = index.mentions(of: mention.symbol).map { mention in
             TextEdit(span: mention.span, text: self.keepingQuotes(name, at: mention.span))
         }
         if let mistake = self.mistake(after: edits) {
-            throw RenameProblem(message: "'\(name)' would be a mistake here: \(mistake.message)")
+            throw RenameProblem(message: "renaming to '\(name)' would cause an error: \(mistake.message)")
         }
         return edits
     }
@@ -333,14 +333,14 @@ extension String {
 
 extension Diagnostic {
     fileprivate static func mistakesInCalled(_ mistakes: [Diagnostic], path: String, at span: SourceSpan) -> Self {
-        let count = mistakes.count == 1 ? "a mistake" : "\(mistakes.count) mistakes"
+        let count = mistakes.count == 1 ? "an error" : "\(mistakes.count) errors"
         return Self(
             code: mistakes[0].code,
             severity: .error,
-            message: "the runbook '\(path)' that is called here has \(count): \(mistakes[0].message)",
+            message: "the called runbook '\(path)' has \(count): \(mistakes[0].message)",
             span: span,
             notes: mistakes.prefix(8).map { Note(message: $0.message, span: $0.span) },
-            help: "mend it there; 'selfheal check' shows its lines"
+            help: "fix that file; 'selfheal check' shows the lines"
         )
     }
 }

@@ -11,7 +11,7 @@ extension Diagnostic {
         return Self(
             code: Code(105),
             severity: .error,
-            message: isNumber ? "'\(text)' has no unit" : "'\(text)' is no duration",
+            message: isNumber ? "'\(text)' has no unit" : "'\(text)' is not a valid duration",
             span: span,
             help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s",
             slip: self.shortened(text).flatMap { $0 == text ? nil : Typo(written: text, meant: $0) }
@@ -39,7 +39,7 @@ extension Diagnostic {
             severity: .error,
             message: "the setting '\(name)' cannot be a secret",
             span: span,
-            help: "settings are in the plan for all to see; make it a parameter, whose place is given with --param"
+            help: "settings are stored in the plan in plain text; use a secret parameter and pass it with --param"
         )
     }
 
@@ -47,11 +47,11 @@ extension Diagnostic {
         Self(
             code: Code(124),
             severity: .error,
-            message: "'\(key)' must be longer than nothing",
+            message: "'\(key)' must be greater than zero",
             span: span,
             help: key == "every"
-                ? "write the pause between two looks, such as 'every: 2s'"
-                : "write how long it may take, such as '\(key): 5m'"
+                ? "write the interval between probes, such as 'every: 2s'"
+                : "write a time limit, such as '\(key): 5m'"
         )
     }
 
@@ -59,7 +59,7 @@ extension Diagnostic {
         Self(
             code: Code(107),
             severity: .error,
-            message: "'\(text)' is no number of targets",
+            message: "'\(text)' is not a valid number of targets",
             span: span,
             help: "write '\(key): \(max(least, 1))' or '\(key): 25%'"
         )
@@ -69,11 +69,11 @@ extension Diagnostic {
         Self(
             code: Code(108),
             severity: .error,
-            message: "'\(name)' cannot name a \(what)",
+            message: "'\(name)' is not a valid \(what) name",
             span: span,
             help: Naming.wordsOfExpressions.contains(name)
-                ? "expressions read it as something else; choose another name"
-                : "a name begins with a letter a-z and goes on with a-z, 0-9 and '_', at most 64 characters"
+                ? "it is reserved in expressions; choose another name"
+                : "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters"
         )
     }
 
@@ -81,10 +81,11 @@ extension Diagnostic {
         Self(
             code: Code(108),
             severity: .error,
-            message: "'\(name)' cannot name a call",
+            message: "'\(name)' is a reserved name for a 'call' step",
             span: span,
             help:
-                "its steps would be '\(name)/…' in the journal, like those of the runbook's own '\(name)'; choose another name"
+                "in the journal, its steps '\(name)/…' would collide with the runbook's own '\(name)'; "
+                + "choose another name"
         )
     }
 
@@ -92,7 +93,7 @@ extension Diagnostic {
         Self(
             code: Code(109),
             severity: .error,
-            message: "'\(text)' is no number of targets to expect",
+            message: "'\(text)' is not a valid number or range of targets",
             span: span,
             help: "write 3 or 1..3"
         )
@@ -102,7 +103,7 @@ extension Diagnostic {
         Self(
             code: Code(110),
             severity: .error,
-            message: "'\(text)' is no limit",
+            message: "'\(text)' is not a valid rate limit",
             span: span,
             help: "write '2 per 24h'"
         )
@@ -111,15 +112,15 @@ extension Diagnostic {
     static func nothingPutIn(_ key: String, at span: SourceSpan) -> Self {
         let help =
             switch key {
-            case "locks", "name": "lock what all values share; two runs at once would otherwise both have it"
-            case "service": "write it as 'command: [systemctl, …]' with the 'effect:' it has"
-            case "default": "a default is a value; what depends on others is worked out by 'set' or where it is needed"
-            default: "write it out, or say it in a 'message:'"
+            case "locks", "name": "use a fixed lock name that covers all values"
+            case "service": "write it as 'command: [systemctl, …]' with an 'effect:'"
+            case "default": "a default must be a constant; compute other values in a 'set' step or where they are used"
+            default: "write a fixed value, or put the expression in a 'message:'"
             }
         return Self(
             code: Code(129),
             severity: .error,
-            message: "'\(key)' is taken as it stands: no expression is worked out in it",
+            message: "'${{ }}' is not evaluated in '\(key)'",
             span: span,
             help: help
         )
@@ -129,27 +130,27 @@ extension Diagnostic {
         Self(
             code: Code(125),
             severity: .error,
-            message: "a trigger waits for one thing, and this waits for two",
+            message: "a trigger can have only one source, but this has two",
             span: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "make two triggers of it, each with a '-'; either of them starts the runbook"
+            help: "split it into two triggers, each with a '-'; either one starts the runbook"
         )
     }
 
     package static func notForThisTrigger(_ key: String, _ trigger: String, at span: SourceSpan) -> Self {
         let help =
             switch key {
-            case "for" where trigger == "cron": "a time comes once, and does not hold"
-            case "for": "whoever sends it has waited already: in Prometheus, 'for:' stands in the alert's rule"
-            case "times": "a time comes as often as it says itself"
-            case "same": "it names labels that two alerts or webhooks have, each with the same value in both"
-            case "timezone", "catch_up": "it belongs to a time: 'cron: \"30 3 * * sun\"'"
-            default: "a \(trigger == "cron" ? "time" : "condition") has no labels; they are an alert's or a webhook's"
+            case "for" where trigger == "cron": "a schedule fires at a point in time, so it has no duration"
+            case "for": "set the delay in the sender; in Prometheus, use 'for:' in the alerting rule"
+            case "times": "the schedule already defines how often it fires"
+            case "same": "'same' lists the labels that must be equal in two alerts or webhooks"
+            case "timezone", "catch_up": "it applies only to a schedule, such as 'cron: \"30 3 * * sun\"'"
+            default: "a \(trigger == "cron" ? "schedule" : "condition") has no labels; only alerts and webhooks do"
             }
         return Self(
             code: Code(126),
             severity: .error,
-            message: "'\(key)' says nothing about a trigger with '\(trigger)'",
+            message: "'\(key)' does not apply to a trigger with '\(trigger)'",
             span: span,
             help: help
         )
@@ -161,7 +162,7 @@ extension Diagnostic {
             severity: .error,
             message: "\(what) has no steps",
             span: span,
-            help: "list what is done: '- id: look' and a verb such as 'probe:'"
+            help: "add a step, such as '- id: look' with a verb such as 'probe:'"
         )
     }
 
@@ -169,7 +170,7 @@ extension Diagnostic {
         var diagnostic = Self(
             code: Code(112),
             severity: .error,
-            message: "\(what) does nothing" + (keys.first.map { ": '\($0)' is no verb" } ?? ""),
+            message: "\(what) has no verb" + (keys.first.map { ": '\($0)' is not a verb" } ?? ""),
             span: span,
             help: "give it one of \(verbs.joined(separator: ", "))"
         )
@@ -196,7 +197,7 @@ extension Diagnostic {
             message: "\(what) has two verbs: '\(first)' and '\(second)'",
             span: span,
             notes: [Note(message: "the first is here", span: firstSpan)],
-            help: "make two steps of it"
+            help: "split it into two steps"
         )
     }
 
@@ -204,7 +205,7 @@ extension Diagnostic {
         Self(
             code: Code(115),
             severity: .error,
-            message: "'run' has nothing to run",
+            message: "'run' has no command",
             span: span,
             help: "give it 'service:' with 'do:', or 'command: [word, word]', or 'script: |'"
         )
@@ -214,10 +215,10 @@ extension Diagnostic {
         Self(
             code: Code(116),
             severity: .error,
-            message: "'run' has more than one thing to run",
+            message: "'run' has more than one command",
             span: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "make two steps of it"
+            help: "split it into two steps"
         )
     }
 
@@ -226,7 +227,7 @@ extension Diagnostic {
         Self(
             code: Code(117),
             severity: .error,
-            message: "\(what) does not say what to look at",
+            message: "\(what) has no probe",
             span: span,
             help: keys.map { "write \($0)" } ?? "give it one of \(probes.joined(separator: ", "))"
         )
@@ -236,10 +237,10 @@ extension Diagnostic {
         Self(
             code: Code(121),
             severity: .error,
-            message: "\(what) looks at two things",
+            message: "\(what) has two probes",
             span: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "make two steps of it"
+            help: "split it into two steps"
         )
     }
 
@@ -248,9 +249,9 @@ extension Diagnostic {
         return Self(
             code: Code(118),
             severity: .error,
-            message: "this is no property",
+            message: "unknown kind of property",
             span: span,
-            help: near ?? "it is one of \(kinds.joined(separator: ", "))"
+            help: near ?? "use one of \(kinds.joined(separator: ", "))"
         )
     }
 
@@ -258,10 +259,10 @@ extension Diagnostic {
         Self(
             code: Code(119),
             severity: .error,
-            message: "a property says one thing, and this says two",
+            message: "a property can have only one kind, but this has two",
             span: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "make two properties of it, each with a '-'"
+            help: "split it into two properties, each with a '-'"
         )
     }
 
@@ -270,10 +271,10 @@ extension Diagnostic {
         Self(
             code: Code(120),
             severity: .error,
-            message: "'choose' has two '\(key)'",
+            message: "'choose' has '\(key)' twice",
             span: span,
-            notes: [Note(message: "the first leads here", span: first)],
-            help: "take one of them out"
+            notes: [Note(message: "the first is here", span: first)],
+            help: "remove one of them"
         )
     }
 
@@ -282,7 +283,7 @@ extension Diagnostic {
         Self(
             code: Code(120),
             severity: .error,
-            message: "'\(key)' names the step itself",
+            message: "'\(key)' takes the step's name directly",
             span: span,
             help: "write '- \(key): \(step)'"
         )
@@ -292,7 +293,7 @@ extension Diagnostic {
         Self(
             code: Code(122),
             severity: .error,
-            message: "'\(text)' does not say how many branches must succeed",
+            message: "'\(text)' is not a valid value for 'join'",
             span: span,
             help: "write 'join: all', 'join: any' or a number such as 'join: 2'"
         )
@@ -302,7 +303,7 @@ extension Diagnostic {
         Self(
             code: Code(123),
             severity: .error,
-            message: "'\(text)' is no status of HTTP",
+            message: "'\(text)' is not a valid HTTP status",
             span: span,
             help: "write 200, 200..299 or a list of them"
         )
@@ -312,10 +313,11 @@ extension Diagnostic {
         Self(
             code: Code(301),
             severity: .error,
-            message: "an expression stands here by itself, without '${{ }}'",
+            message: "this key takes a plain expression, without '${{ }}'",
             span: span,
             help:
-                "write \(expression.count <= 80 ? expression : "it without them"); '${{ }}' is for expressions inside a text"
+                "write \(expression.count <= 80 ? expression : "it without them"); '${{ }}' is only for "
+                + "expressions inside text"
         )
     }
 
@@ -323,7 +325,7 @@ extension Diagnostic {
         Self(
             code: Code(301),
             severity: .error,
-            message: "inside double quotes this is a line break before the expression is read",
+            message: "inside double quotes, YAML turns this into a line break before the expression is parsed",
             span: span,
             help: "write \\\\n, or put the whole value in single quotes"
         )
@@ -349,7 +351,7 @@ extension Diagnostic {
             severity: .error,
             message: problem.message,
             span: span,
-            help: problem.help ?? (isUnfinished ? "write what is missing, or take the last operator out" : nil),
+            help: problem.help ?? (isUnfinished ? "complete the expression, or remove the last operator" : nil),
             slip: problem.slip.map { Typo(written: $0.written, meant: $0.meant) }
         )
     }

@@ -23,13 +23,13 @@ enum HostKey {
         }
         guard self.types.contains(first) else {
             let isAfterHost = words.count > 1 && self.types.contains(words[1])
-            return isAfterHost ? "begins with the host's name" : "is of no type that is accepted"
+            return isAfterHost ? "begins with the host's name" : "has an unsupported type"
         }
         guard words.count > 1, let blob = self.decode(words[1]), let fields = self.fields(blob), fields.count > 1 else {
-            return "is cut off or damaged"
+            return "is truncated or corrupt"
         }
         guard fields[0] == Array(first.utf8) else {
-            return "says \(first), and its bytes are of another type"
+            return "is labelled \(first), but its content has another type"
         }
         return nil
     }
@@ -41,7 +41,7 @@ enum HostKey {
             return self.problem(with: text)
         }
         guard words.count > 1, let blob = self.decode(words[1]), blob.dropFirst(4).starts(with: first.utf8) else {
-            return "is cut off or damaged"
+            return "is truncated or corrupt"
         }
         return nil
     }

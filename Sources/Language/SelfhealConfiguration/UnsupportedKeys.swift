@@ -24,24 +24,24 @@ package enum UnsupportedKeys {
 
     /// Where what a key means in other tools is to be had here.
     static let instead: [String: String] = [
-        "access_control": "a firewall decides who can connect to where 'http: { listen: … }' says",
-        "alert_thresholds": "a monitor's 'healthy:' says what is too much",
-        "alerts": "they belong to Prometheus, which scrapes /metrics of 'http: { listen: … }'",
-        "audit": "every run and every answer is in the journal, which 'selfheal show' tells",
-        "concurrent_checks": "looks are always made side by side",
-        "coordination_service": "the lock of a failover is taken by the site's own program 'lock', which knows where",
-        "dashboards": "they belong to Grafana, and draw what /metrics of 'http: { listen: … }' has",
+        "access_control": "use a firewall to restrict access to 'http: { listen: … }'",
+        "alert_thresholds": "set thresholds in a monitor's 'healthy:'",
+        "alerts": "define alerts in Prometheus, which can scrape /metrics on 'http: { listen: … }'",
+        "audit": "every run and vote is recorded in the journal; see 'selfheal show'",
+        "concurrent_checks": "probes always run concurrently",
+        "coordination_service": "the site's own program 'lock' manages the failover lock",
+        "dashboards": "define dashboards in Grafana, from /metrics on 'http: { listen: … }'",
         "disaster_recovery":
-            "failing over is a runbook (runbooks/multi_dc_failover.yaml), and the store's folder is what to copy",
-        "escalation": "a runbook says who is asked and told next: 'approve' with a timeout, 'notify'",
-        "high_availability": "one daemon has the store, and what starts it again takes its runs up",
-        "metrics": "they are at /metrics of 'http: { listen: … }'",
-        "network": "a firewall decides who can connect, and each channel says how it is encrypted: 'tls', 'ca_file'",
-        "plugins": "nothing is loaded into the daemon; what others measure comes in as an alert, by 'http:'",
-        "rate_limiting": "'watch: { limit: … }' bounds what may start",
-        "rbac": "'people:' says who has which role",
-        "thresholds": "a monitor's 'healthy:' says what is too much",
-        "vault": "a secret comes from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
+            "use runbooks/multi_dc_failover.yaml to fail over, and back up the store's directory",
+        "escalation": "escalate in a runbook, with 'approve' timeouts and 'notify'",
+        "high_availability": "one daemon owns the store, and resumes its runs after a restart",
+        "metrics": "metrics are served at /metrics on 'http: { listen: … }'",
+        "network": "use a firewall to restrict access, and set 'tls' and 'ca_file' on each channel",
+        "plugins": "the daemon loads no plug-ins; send external measurements as alerts to 'http:'",
+        "rate_limiting": "use 'watch: { limit: … }' to limit how often runs start",
+        "rbac": "assign roles under 'people:'",
+        "thresholds": "set thresholds in a monitor's 'healthy:'",
+        "vault": "read secrets from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
     ]
 
     static func inside(_ section: String) -> Set<String> {

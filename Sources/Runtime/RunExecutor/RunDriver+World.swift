@@ -45,7 +45,7 @@ extension RunDriver.World {
     ) async -> CommandReport {
         switch self.secrets.reveal(act) {
         case .failure(let missing):
-            return CommandReport(.notSent(reason: "the secret '\(missing.name)' is not known to this engine"))
+            return CommandReport(.notSent(reason: "the secret '\(missing.name)' is not available to this engine"))
         case .success(let revealed):
             if case .request = act.command {
                 return self.secrets.mask(await self.requests.send(revealed)).bounded(to: act.outputLimit)
@@ -69,7 +69,7 @@ extension RunDriver.World {
 
     private func ask(about act: Action, in inventory: Inventory) async -> CommandReport {
         guard case .success(let revealed) = self.secrets.reveal(act) else {
-            return CommandReport(.inDoubt(reason: "a secret that it was sent with is not known to this engine"))
+            return CommandReport(.inDoubt(reason: "the command used a secret that is not available to this engine"))
         }
         if case .request = act.command {
             return self.secrets.mask(await self.requests.inquire(revealed)).bounded(to: act.outputLimit)
@@ -88,9 +88,9 @@ extension Notice {
             channels: gate.channels,
             severity: .critical,
             message: """
-                Approval needed (\(gate.needed) of \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)
+                Approval needed (\(gate.needed) from \(gate.from.map(\.text).joined(separator: ", "))): \(gate.message)
                 To approve: selfheal approve \(gate.voteArguments(in: run))
-                To refuse: selfheal deny \(gate.voteArguments(in: run))
+                To deny: selfheal deny \(gate.voteArguments(in: run))
                 """
         )
     }

@@ -33,12 +33,12 @@ enum Connection {
         let database = try DatabaseQueue(path: path, configuration: configuration)
         let found = try database.read { try StoreSchema.inspect($0, path: path) }
         guard found > 0 else {
-            throw StoreError(.noStore, "\(path) is empty; an engine fills it when it starts")
+            throw StoreError(.noStore, "\(path) is empty; it is initialized when an engine starts")
         }
         guard found == StoreSchema.version else {
             throw StoreError(
                 .schemaTooOld(found: found, known: StoreSchema.version),
-                "\(path) has the older schema \(found); start the engine once, it brings the store up to date"
+                "\(path) has the older schema \(found); start the engine once to migrate it"
             )
         }
         return database

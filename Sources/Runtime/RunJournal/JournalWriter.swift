@@ -116,7 +116,7 @@ struct JournalWriter {
             return StoreError(.duplicateRun(run.id), "there is already a run '\(run.id)' in this store")
         }
         if let alert, try !AlertInbox.answer(alert, by: run.id, in: database) {
-            return StoreError(.alertAnswered, "what it should answer was answered meanwhile, or is over")
+            return StoreError(.alertAnswered, "its alert has already been handled or has resolved")
         }
         let checksum = RecordChecksum.start(of: run)
         let insert = try PreparedWrite(Self.insertRun, in: database)
@@ -214,8 +214,8 @@ struct JournalWriter {
         guard database.changesCount == 1 else {
             throw StoreError(
                 .writeFailed(.heldElsewhere),
-                "run \(run) was changed by another process although this engine holds the store's lock; "
-                    + "stop whatever else writes to it"
+                "run \(run) was changed by another process while this engine held the store's lock; stop the "
+                    + "other process"
             )
         }
         if update?.outcome == nil {

@@ -56,7 +56,7 @@ struct RecordChain {
             throw StoreError.corrupt(
                 run: self.head.run,
                 sequence: due,
-                "its checksum does not fit; the record, or the facts before it, were changed"
+                "its checksum does not match; this record or an earlier one was modified"
             )
         }
         self.sequence = due
@@ -70,7 +70,11 @@ struct RecordChain {
             throw .corrupt(run: self.head.run, sequence: self.sequence + 1, "the record is missing")
         }
         guard self.sequence == self.head.sequence, self.checksum == self.head.checksum else {
-            throw .corrupt(run: self.head.run, sequence: self.sequence, "the run's head does not fit its last record")
+            throw .corrupt(
+                run: self.head.run,
+                sequence: self.sequence,
+                "the run's stored checksum does not match its last record"
+            )
         }
     }
 }

@@ -110,7 +110,7 @@ extension RunStore {
             let more = matches.count > Self.candidatesShown ? ", …" : ""
             throw StoreError(
                 .ambiguousRun(prefix: prefix),
-                "'\(prefix)' is the start of \(matches.count) runs: \(names)\(more); write more of it"
+                "'\(prefix)' matches \(matches.count) runs: \(names)\(more); give more of the id"
             )
         }
         return match

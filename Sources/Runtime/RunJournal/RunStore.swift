@@ -191,7 +191,7 @@ extension RunStore {
 
     func writer() throws(StoreError) -> GroupCommitter {
         guard let committer = self.committer else {
-            throw StoreError(.readOnly, "the store \(self.path) was opened for reading only")
+            throw StoreError(.readOnly, "the store \(self.path) was opened read-only")
         }
         return committer
     }

@@ -27,11 +27,11 @@ struct StoreDirectory: Hashable, Sendable {
         if mkdir(self.path, 0o700) == 0 {
             self.flush(self.parent)
         } else if errno != EEXIST {
-            throw self.cannotOpen("cannot create the store's folder", errno)
+            throw self.cannotOpen("cannot create the store's directory", errno)
         }
         try self.inspect()
         guard access(self.path, W_OK | X_OK) == 0 else {
-            throw self.cannotOpen("cannot write in the store's folder", errno)
+            throw self.cannotOpen("cannot write to the store's directory", errno)
         }
     }
 
@@ -40,24 +40,25 @@ struct StoreDirectory: Hashable, Sendable {
         var status = stat()
         guard lstat(self.path, &status) == 0 else {
             if errno == ENOENT {
-                throw StoreError(.noStore, "there is no store in \(self.path): no such folder")
+                throw StoreError(.noStore, "there is no store in \(self.path): no such directory")
             }
-            throw self.cannotOpen("cannot look at the store's folder", errno)
+            throw self.cannotOpen("cannot access the store's directory", errno)
         }
         guard status.st_mode & S_IFMT != S_IFLNK else {
-            throw StoreError(.unsafeFolder, "\(self.path) is a symbolic link; name the folder itself")
+            throw StoreError(.unsafeFolder, "\(self.path) is a symbolic link; use the directory that it points to")
         }
         guard status.st_mode & S_IFMT == S_IFDIR else {
-            throw StoreError(.unsafeFolder, "\(self.path) is not a folder")
+            throw StoreError(.unsafeFolder, "\(self.path) is not a directory")
         }
         guard status.st_uid == geteuid() else {
             throw StoreError(
                 .unsafeFolder,
-                "\(self.path) belongs to user \(status.st_uid), and this process runs as user \(geteuid()); run as its owner"
+                "\(self.path) belongs to user \(status.st_uid), but this process runs as user \(geteuid()); "
+                    + "run it as the owner"
             )
         }
         guard status.st_mode & 0o022 == 0 else {
-            throw StoreError(.unsafeFolder, "others may write in \(self.path); run: chmod 700 '\(self.path)'")
+            throw StoreError(.unsafeFolder, "\(self.path) is writable by other users; run: chmod 700 '\(self.path)'")
         }
     }
 
@@ -73,7 +74,7 @@ struct StoreDirectory: Hashable, Sendable {
             }
             var status = stat()
             guard lstat(self.database, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-                throw StoreError(.unsafeFolder, "\(self.database) is not a plain file")
+                throw StoreError(.unsafeFolder, "\(self.database) is not a regular file")
             }
             return
         }

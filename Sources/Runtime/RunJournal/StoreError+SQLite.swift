@@ -33,12 +33,12 @@ extension StoreError {
 
     private static func explain(_ error: any Error) -> (WriteFailure, cure: String) {
         switch (error as? DatabaseError)?.resultCode {
-        case .SQLITE_FULL: (.diskFull, "make room on its disk")
+        case .SQLITE_FULL: (.diskFull, "free space on its disk")
         case .SQLITE_IOERR: (.inputOutput, "check the disk and the kernel's log")
         case .SQLITE_READONLY, .SQLITE_PERM, .SQLITE_CANTOPEN, .SQLITE_AUTH:
-            (.notWritable, "check the folder's permissions and that its file system is writable")
+            (.notWritable, "check the directory's permissions and that its file system is writable")
         case .SQLITE_CORRUPT, .SQLITE_NOTADB, .SQLITE_CONSTRAINT, .SQLITE_MISMATCH:
-            (.damagedFile, "the file is damaged: keep a copy and restore a backup")
+            (.damagedFile, "the file is corrupt: keep a copy and restore a backup")
         case .SQLITE_BUSY, .SQLITE_LOCKED: (.heldElsewhere, "find the process that keeps the database locked")
         default: (.other, "see the message above")
         }

@@ -64,7 +64,8 @@ extension StoreError {
     static func sequenceConflict(run: String, expected: Int64, found: Int64) -> Self {
         Self(
             .sequenceConflict(run: run, expected: expected, found: found),
-            "run \(run): record \(found) cannot follow record \(expected - 1), since \(expected) is due; the run must stop"
+            "run \(run): expected record \(expected) after record \(expected - 1), but got record \(found); "
+                + "the run must stop"
         )
     }
 

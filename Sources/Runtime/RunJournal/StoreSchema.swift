@@ -119,8 +119,8 @@ enum StoreSchema {
         guard (0...self.version).contains(found) else {
             throw StoreError(
                 .schemaTooNew(found: found, known: self.version),
-                "\(path) was written by a newer Selfheal (schema \(found), this one knows \(self.version)); "
-                    + "use that version, nothing was changed"
+                "\(path) was written by a newer Selfheal (schema \(found); this version supports "
+                    + "\(self.version)) and was not changed; use the newer version"
             )
         }
         return found
@@ -134,7 +134,7 @@ enum StoreSchema {
 
     static func term(_ database: Database) throws -> UInt64 {
         guard let term = try Int64.fetchOne(database, sql: "SELECT term FROM store") else {
-            throw StoreError(.foreignFile, "the store has lost its term; restore it from a backup")
+            throw StoreError(.foreignFile, "the store's term is missing; restore the store from a backup")
         }
         return UInt64(bitPattern: term)
     }

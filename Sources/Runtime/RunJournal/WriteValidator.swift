@@ -79,7 +79,7 @@ enum WriteValidator {
         else {
             throw .invalid("an alert for '\(alert.runbook)' is too long")
         }
-        try self.checkText("an alert's beginning", Array(alert.began.utf8))
+        try self.checkText("an alert's start time", Array(alert.began.utf8))
         try self.checkText("an alert's body", Array(alert.body.utf8))
     }
 

@@ -26,11 +26,11 @@ package struct NoRequests: RequestRunner {
     package init() {}
 
     package func send(_ act: Action) async -> CommandReport {
-        CommandReport(.notSent(reason: "this engine sends no requests"))
+        CommandReport(.notSent(reason: "this engine cannot send requests"))
     }
 
     package func inquire(_ act: Action) async -> CommandReport {
-        CommandReport(.inDoubt(reason: "this engine sends no requests"))
+        CommandReport(.inDoubt(reason: "this engine cannot send requests"))
     }
 
     package func stop(_ effect: EffectID) async -> Bool {

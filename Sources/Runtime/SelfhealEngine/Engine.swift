@@ -88,7 +88,7 @@ package final class Engine: Sendable {
         } catch let error as EngineError {
             throw error
         } catch {
-            throw EngineError("the engine cannot listen to operators: \(EngineError(describing: error).message)")
+            throw EngineError("the engine cannot open its control socket: \(EngineError(describing: error).message)")
         }
         return engine
     }
@@ -131,7 +131,7 @@ package final class Engine: Sendable {
         guard configuration.storeFolder == self.configuration.storeFolder,
             configuration.storeGroup == self.configuration.storeGroup
         else {
-            throw EngineError("another 'store:' takes a restart")
+            throw EngineError("changing 'store:' needs a restart")
         }
         let settings = try Settings(configuration, over: self.transfer)
         do throws(DescriptorLimit.Shortage) {
@@ -467,7 +467,7 @@ private struct DrivenRun: ReachableRun {
 
     func machine() async throws -> RunMachine {
         guard let machine = await self.handle.snapshot() else {
-            throw EngineError("run \(self.id) has just stopped; ask again")
+            throw EngineError("run \(self.id) has just stopped; try again")
         }
         return machine
     }

@@ -30,7 +30,7 @@ package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {
             default: self.init(error.message)
             }
         case let error as ReplayError:
-            self.init("the journal contradicts the plan, and the run stops: \(error.message)")
+            self.init("the run was stopped because its journal does not match its plan: \(error.message)")
         case let error as ControlError: self.init(error.message)
         default: self.init("\(error)")
         }

@@ -41,7 +41,7 @@ package enum SystemZones {
         guard name.utf8.count <= self.nameLimit, parts.allSatisfy({ !$0.isEmpty && !$0.hasPrefix(".") }),
             !name.utf8.contains(0)
         else {
-            throw NoZone(reason: "no zone has such a name")
+            throw NoZone(reason: "unknown time zone")
         }
         return try ZoneRules(name: name, file: self.bytes(at: "\(self.folder)/\(name)"))
     }

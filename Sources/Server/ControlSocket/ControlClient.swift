@@ -49,11 +49,12 @@ package final class ControlClient: Sendable {
         case ENOENT, ENOTDIR:
             throw ControlError(.noEngine, "no engine is running: there is no control socket \(path)")
         case ECONNREFUSED:
-            throw ControlError(.staleSocket, "no engine is running: nobody listens at \(path), its engine has ended")
+            throw ControlError(.staleSocket, "no engine is running: nothing is listening on \(path)")
         case EACCES, EPERM:
             throw ControlError(
                 .forbidden,
-                "\(path) is not open to you; run this as the user of the engine, or as a member of the group that 'store.group' names"
+                "permission denied for \(path); run this as the engine's user, or as a member of the group "
+                    + "in 'store.group'"
             )
         case EAGAIN:
             throw ControlError(.refused, "the engine at \(path) has too many clients waiting; try again")
@@ -68,7 +69,7 @@ package final class ControlClient: Sendable {
         return try await self.perform { () throws(ControlError) in
             try self.begin(body, until: deadline)
             guard let reply = try self.nextFrame(until: deadline), try self.nextFrame(until: deadline) == nil else {
-                throw ControlError(.malformed, "the engine at \(self.path) did not send exactly one answer")
+                throw ControlError(.malformed, "the engine at \(self.path) did not send exactly one response")
             }
             return reply
         }
@@ -120,7 +121,7 @@ extension ControlClient {
         guard (1...self.limits.requestBytes).contains(body.count) else {
             throw ControlError(
                 .refused,
-                "a request of \(body.count) bytes; 1 to \(self.limits.requestBytes) can be sent"
+                "the request has \(body.count) bytes; it must have 1 to \(self.limits.requestBytes)"
             )
         }
         let isReady = self.state.withLock { state in
@@ -131,7 +132,7 @@ extension ControlClient {
             return true
         }
         guard isReady else {
-            throw ControlError(.engineGone, "the connection to \(self.path) was given up earlier; connect anew")
+            throw ControlError(.engineGone, "the connection to \(self.path) was closed earlier; reconnect")
         }
         try self.transmit(ControlFrame.body(body).bytes, until: deadline)
     }
@@ -170,7 +171,8 @@ extension ControlClient {
             case .ended:
                 throw ControlError(
                     .engineGone,
-                    "the engine at \(self.path) ended before it had answered; what was asked may or may not have happened"
+                    "the engine at \(self.path) exited before it responded; the request may or may not have "
+                        + "been executed"
                 )
             }
         }
@@ -195,7 +197,7 @@ extension ControlClient {
     private func timedOut() -> ControlError {
         ControlError(
             .timedOut,
-            "the engine at \(self.path) did not answer in time; what was asked may or may not have happened"
+            "the engine at \(self.path) did not respond in time; the request may or may not have been executed"
         )
     }
 }

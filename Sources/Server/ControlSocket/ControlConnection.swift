@@ -162,7 +162,7 @@ extension ControlConnection {
 
     private func begin(_ frame: ControlFrame) {
         guard case .body(let body) = frame, self.incoming.isEmpty, let peer = self.peer else {
-            self.refuse("a request must be one message that is not empty, and the next follows its answer")
+            self.refuse("send one non-empty message per request, and wait for the response before the next")
             return
         }
         self.deadline = nil
@@ -210,7 +210,7 @@ extension ControlConnection {
             return
         }
         guard !body.isEmpty, body.count <= self.limits.frameBytes else {
-            self.refuse("the engine's answer has \(body.count) bytes; 1 to \(self.limits.frameBytes) can be sent")
+            self.refuse("the engine's response has \(body.count) bytes; it must have 1 to \(self.limits.frameBytes)")
             continuation.resume(returning: false)
             return
         }

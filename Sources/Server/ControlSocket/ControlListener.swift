@@ -93,7 +93,7 @@ final class ControlListener: @unchecked Sendable {
     private func admit(_ accepted: Int32) {
         guard self.connections.count < self.limits.connections else {
             let refusal = ControlFrame.refusal(
-                "the engine serves \(self.limits.connections) clients already; try again"
+                "the engine already has \(self.limits.connections) clients; try again"
             )
             _ = UnixSocket.send(refusal.bytes[...], to: accepted)
             Glibc.close(accepted)

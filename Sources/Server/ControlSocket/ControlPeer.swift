@@ -28,7 +28,7 @@ extension ControlPeer {
         var credentials = (pid: Int32(0), uid: UInt32(0), gid: UInt32(0))
         var length = socklen_t(MemoryLayout.size(ofValue: credentials))
         guard unsafe getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &credentials, &length) == 0 else {
-            throw .system("cannot tell who connected", errno)
+            throw .system("cannot identify the connecting user", errno)
         }
         self.init(
             uid: credentials.uid,

@@ -81,7 +81,10 @@ package final class ControlServer: Sendable {
             return
         }
         guard status.st_mode & S_IFMT == S_IFSOCK else {
-            throw ControlError(.system, "\(path) is in the way of the control socket and is not a socket; move it away")
+            throw ControlError(
+                .system,
+                "cannot create the control socket: \(path) exists and is not a socket; move it away"
+            )
         }
         unsafe unlink(path)
     }

@@ -90,12 +90,13 @@ final class ConnectionGuard: ChannelDuplexHandler {
         case (_, HTTPParserError.headerOverflow):
             self.refuse(
                 431,
-                "a request has at most \(self.limits.headBytes) bytes of headers, and at most \(self.limits.headers) of them",
+                "the request headers exceed the limit of \(self.limits.headBytes) bytes or "
+                    + "\(self.limits.headers) headers",
                 context
             )
         // More of what the parser gave up on, of which we hear, or have heard, when its turn comes.
         case (_, is ByteToMessageDecoderError): break
-        case (_, is HTTPParserError): self.refuse(400, "this is no request of HTTP/1.1", context)
+        case (_, is HTTPParserError): self.refuse(400, "this is not a valid HTTP/1.1 request", context)
         default: context.close(promise: nil)
         }
     }
@@ -169,29 +170,29 @@ final class ConnectionGuard: ChannelDuplexHandler {
         case .refuse(let answer): return (answer.status, answer.line)
         case nil: break
         }
-        return count > self.bodyLimit ? (413, "a body has at most \(self.bodyLimit) bytes, and this one \(count)") : nil
+        return count > self.bodyLimit ? (413, "the body has \(count) bytes; the limit is \(self.bodyLimit)") : nil
     }
 
     /// What is wrong with a head that the parser takes.
     private func complaint(_ head: HTTPRequestHead) -> (status: Int, message: String)? {
         if ![HTTPVersion.http1_0, .http1_1].contains(head.version) {
-            return (400, "a request begins with METHOD /path HTTP/1.1")
+            return (400, "a request must begin with METHOD /path HTTP/1.1")
         }
         if head.uri.utf8.count > self.limits.pathBytes {
-            return (414, "a path has at most \(self.limits.pathBytes) bytes")
+            return (414, "the path exceeds the limit of \(self.limits.pathBytes) bytes")
         }
         if !head.uri.hasPrefix("/") || !head.uri.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) {
-            return (400, "a path begins with '/' and has neither blanks nor control characters")
+            return (400, "the path must begin with '/' and contain no spaces or control characters")
         }
         let hosts = head.headers["host"].count
         if hosts > 1 || hosts == 0 && head.version == .http1_1 {
-            return (400, "a request has one 'Host'")
+            return (400, "a request must have exactly one 'Host' header")
         }
         if head.headers["content-length"].count > 1 {
-            return (400, "a request has one 'Content-Length'")
+            return (400, "a request may have only one 'Content-Length' header")
         }
         if head.headers.contains(where: { !$0.value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 9 } }) {
-            return (400, "the head of a request is text")
+            return (400, "a request header contains a control character")
         }
         return nil
     }

@@ -64,7 +64,7 @@ package final class HTTPServer: Sendable {
         handler: @escaping Handler
     ) async throws(HTTPServerError) -> HTTPServer {
         guard (try? SocketAddress(ipAddress: address, port: port)) != nil else {
-            throw HTTPServerError(description: "'\(address)' is no address of this machine, such as 127.0.0.1 or ::")
+            throw HTTPServerError(description: "'\(address)' is not an IP address, such as 127.0.0.1 or ::")
         }
         // What a client did wrong is told to the client.
         let silence = Logger(label: "selfheal.http") { _ in SwiftLogNoOpLogHandler() }

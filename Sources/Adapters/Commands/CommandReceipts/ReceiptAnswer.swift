@@ -91,14 +91,14 @@ package enum ReceiptDoubt: Hashable, Sendable {
 extension ReceiptRefusal: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .olderTerm(let current): "the host has seen term \(current), which is newer than ours"
-        case .budgetSpent: "the time for the command was over before it could start"
-        case .sealed(let reason): "the effect was closed before it began (\(reason))"
-        case .anotherStore(.some): "the host's receipts are not the ones we know; they were deleted and begun anew"
+        case .olderTerm(let current): "the host has seen a newer engine (term \(current))"
+        case .budgetSpent: "the command's timeout expired before it could start"
+        case .sealed(let reason): "the command was withdrawn before it started (\(reason))"
+        case .anotherStore(.some): "the host's receipts were deleted and recreated"
         case .anotherStore(nil): "the host's receipts are gone"
         case .unsupportedShell(let shell):
             "the login shell '\(shell)' is not a POSIX shell; give the account sh, dash, bash or busybox"
-        case .unsupportedHost(let text): "the host cannot keep receipts: \(text)"
+        case .unsupportedHost(let text): "the host cannot store receipts: \(text)"
         case .storeUnwritable(let text): "the receipt could not be written, so nothing was started: \(text)"
         case .noWorkingDirectory(let text): "the working directory cannot be entered: \(text)"
         case .notLaunched(let text): "nothing was started: \(text)"
@@ -110,16 +110,16 @@ extension ReceiptDoubt: CustomStringConvertible {
     package var description: String {
         switch self {
         case .restarted(.some(let status)):
-            "the host has restarted since; the command had ended with status \(status) before"
-        case .restarted(nil): "the host has restarted since; the command's end was not recorded"
-        case .anotherStore(.some): "the host's receipts were deleted and begun anew since the command was sent"
+            "the host has rebooted; the command had already exited with status \(status)"
+        case .restarted(nil): "the host has rebooted, and the command's result was not recorded"
+        case .anotherStore(.some): "the host's receipts were deleted and recreated after the command was sent"
         case .anotherStore(nil): "the host's receipts are gone"
         case .receiptVanished: "the receipt was removed while the command ran"
-        case .endNotRecorded: "the command began and its end was not recorded"
-        case .notConfirmedGone: "the command was told to end, and it cannot be confirmed that it is gone"
+        case .endNotRecorded: "the command started, but its result was not recorded"
+        case .notConfirmedGone: "the command was signalled to stop, but its exit could not be confirmed"
         case .damaged: "the receipt is damaged"
-        case .maybeSwept: "there is no receipt any more: old ones are swept, and so that proves nothing"
-        case .unreadable(let text): "the host's answer is unreadable: \(text)"
+        case .maybeSwept: "there is no receipt, but it may have been removed by the cleanup of old receipts"
+        case .unreadable(let text): "the host's response is unreadable: \(text)"
         }
     }
 }

@@ -61,7 +61,7 @@ package struct ReceiptAnswerParser: Sendable {
                 self.deliver(self.pending[start..<found], to: &events)
                 self.pending.removeFirst(found)
                 if self.pending.count > self.mark.count + Self.longestLine {
-                    self.answer = .doubt(.unreadable("a line without end"))
+                    self.answer = .doubt(.unreadable("a line is too long"))
                 }
                 return events
             }
@@ -98,16 +98,16 @@ package struct ReceiptAnswerParser: Sendable {
     /// A shell that ended in order without the greeting did not run it.
     private mutating func missingAnswer(exitStatus: Int32?) -> ReceiptAnswer {
         guard !self.sawHello else {
-            return .doubt(.unreadable("it broke off before the result"))
+            return .doubt(.unreadable("the output ended before the result"))
         }
         self.keepChatter(self.pending[...])
         self.pending = []
         let text = String(decoding: self.chatter, as: UTF8.self).trimmingBlanks()
         guard let exitStatus else {
-            return .doubt(.unreadable("the connection ended before the host spoke"))
+            return .doubt(.unreadable("the connection closed before the host responded"))
         }
         return .refused(
-            .unsupportedShell(text.isEmpty ? "nothing but exit status \(exitStatus)" : text)
+            .unsupportedShell(text.isEmpty ? "no output, exit status \(exitStatus)" : text)
         )
     }
 
@@ -177,7 +177,7 @@ package struct ReceiptAnswerParser: Sendable {
         case "out": stream = .standardOutput
         case "err": stream = .standardError
         default:
-            self.answer = .doubt(.unreadable("a jump in an unknown stream"))
+            self.answer = .doubt(.unreadable("an offset for an unknown stream"))
             return
         }
         self.current = stream

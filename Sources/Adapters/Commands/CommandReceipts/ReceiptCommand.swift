@@ -138,7 +138,7 @@ extension ReceiptCommand {
             throw ReceiptError(
                 code: .outOfRange,
                 message: """
-                    a command has at most \(Limits.budget) of time, \(Limits.grace) of grace and \
+                    a command is limited to a timeout of \(Limits.budget), a grace period of \(Limits.grace) and \
                     \(Limits.outputPerStream) bytes of output per stream
                     """
             )
@@ -181,7 +181,7 @@ extension ReceiptCommand {
             else {
                 throw ReceiptError(
                     code: .malformedName,
-                    message: "'\(variable.name)' cannot name an environment variable; use letters, digits and _"
+                    message: "'\(variable.name)' is not a valid environment variable name; use letters, digits and _"
                 )
             }
             guard !Self.ownedByShell.contains(variable.name), !variable.name.hasPrefix("SELFHEAL_"),
@@ -189,7 +189,8 @@ extension ReceiptCommand {
             else {
                 throw ReceiptError(
                     code: .ownedByShell,
-                    message: "the shell or its wrapper uses the variable '\(variable.name)' itself; choose another name"
+                    message:
+                        "the variable '\(variable.name)' is reserved for the shell or its wrapper; choose another name"
                 )
             }
             try Self.check(variable.value, "the environment variable '\(variable.name)'")
@@ -198,12 +199,16 @@ extension ReceiptCommand {
 
     private static func check(_ word: ShellWord, _ place: String) throws(ReceiptError) {
         guard !word.bytes.contains(0) else {
-            throw ReceiptError(code: .containsNUL, message: "\(place) contains NUL, which no command can be given")
+            throw ReceiptError(
+                code: .containsNUL,
+                message: "\(place) contains a NUL byte, which cannot be passed to a command"
+            )
         }
         guard word.bytes.count <= Limits.word else {
             throw ReceiptError(
                 code: .tooLarge,
-                message: "\(place) has \(word.bytes.count) bytes; the kernel takes \(Limits.word), so send it as a file"
+                message: "\(place) has \(word.bytes.count) bytes, and the kernel's limit is \(Limits.word); send it "
+                    + "as a file"
             )
         }
     }

@@ -24,7 +24,7 @@ package struct ReceiptID: Hashable, Sendable, CustomStringConvertible {
             throw ReceiptError(
                 code: .malformedName,
                 message: """
-                    '\(text)' cannot name a receipt; use 1 to \(Self.longest) of A-Z a-z 0-9 . _ - and begin with a \
+                    '\(text)' is not a valid receipt id; use 1 to \(Self.longest) of A-Z a-z 0-9 . _ - and begin with a \
                     letter or digit
                     """
             )
@@ -52,7 +52,7 @@ package struct StoreIncarnation: Hashable, Sendable, CustomStringConvertible {
             }
         }
         guard allowed, 1...64 ~= text.utf8.count else {
-            throw ReceiptError(code: .malformedName, message: "'\(text)' is not a store's incarnation")
+            throw ReceiptError(code: .malformedName, message: "'\(text)' is not a valid receipt store id")
         }
         self.text = text
     }

@@ -36,11 +36,12 @@ package struct ReceiptStore: Hashable, Sendable {
             throw ReceiptError(
                 code: .malformedName,
                 message:
-                    "'\(folder)' cannot be the folder of receipts; write an absolute path, or one below the home folder"
+                    "'\(folder)' is not a valid receipt directory; use an absolute path, or one below the "
+                    + "home directory"
             )
         }
         guard !folder.utf8.contains(0), !become.contains(where: { $0.utf8.contains(0) }) else {
-            throw ReceiptError(code: .containsNUL, message: "the folder of receipts or its 'become' contains NUL")
+            throw ReceiptError(code: .containsNUL, message: "the receipt directory or its 'become' contains a NUL byte")
         }
         self.folder = folder
         self.access = access

@@ -51,7 +51,7 @@ package struct ReceiptWrapper: Hashable, Sendable {
         incarnation: StoreIncarnation?
     ) throws(ReceiptError) {
         guard let term = Int64(exactly: term) else {
-            throw ReceiptError(code: .outOfRange, message: "term \(term) is beyond what a shell can compare")
+            throw ReceiptError(code: .outOfRange, message: "term \(term) is too large for a shell to compare")
         }
         let letters = nonce.utf8.allSatisfy { byte in
             switch byte {

@@ -33,12 +33,12 @@ struct LoginFailure {
         let line = String(decoding: self.output + self.errors, as: UTF8.self).split(whereSeparator: \.isNewline).first
         let words = line.map { "'\(Self.printable($0.prefix(Self.shownCharacters)))'" } ?? "nothing"
         let status = self.status.map { "status \($0)" } ?? "a signal"
-        return "its login runs no commands: it said \(words) and ended with \(status); "
-            + "give the account sh, dash, bash or busybox as login shell, and no ForceCommand"
+        return "the login cannot run commands: it printed \(words) and ended with \(status); give the account sh, "
+            + "dash, bash or busybox as its login shell, and no ForceCommand"
     }
 
     private static func refusal(by method: String, at place: ReceiptCommandRunner.Place, _ words: String) -> String {
-        "\(method) did not run it (\(place.name)): \(words); allow it in sudoers without password and terminal"
+        "\(method) refused to run the command (\(place.name)): \(words); allow it in sudoers without a password or terminal"
     }
 
     private static func printable(_ text: Substring) -> String {

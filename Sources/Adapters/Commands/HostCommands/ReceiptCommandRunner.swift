@@ -192,7 +192,9 @@ package final class ReceiptCommandRunner: CommandRunner {
     package func inquire(_ act: Action, on node: Node?) async -> CommandReport {
         let wasStopped = self.register(act, on: node)
         defer { self.forget(act.effect) }
-        let noReceipt = CommandReport(.inDoubt(reason: "the engine ended while it ran, and it leaves no receipt"))
+        let noReceipt = CommandReport(
+            .inDoubt(reason: "the engine stopped while the command was running, and the command leaves no receipt")
+        )
         guard act.repeating != .never else {
             return noReceipt
         }
@@ -204,7 +206,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                 let place = try self.place(of: node)
                 guard try await self.memory.incarnation(at: place.name) != nil else {
                     // The store of receipts is remembered before anything is started in it, and here none is.
-                    return CommandReport(.notSent(reason: "nothing had ever been started there"))
+                    return CommandReport(.notSent(reason: "no command was ever started there"))
                 }
                 if wasStopped, let stopped = await self.stopGuarded(act, on: node) {
                     return stopped
@@ -212,7 +214,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                 return await self.follow(act, at: place)
             } catch {
                 let reason = (error as? PlaceError)?.message ?? "\(error)"
-                return CommandReport(.inDoubt(reason: "the host cannot be asked: \(reason)"))
+                return CommandReport(.inDoubt(reason: "the host cannot be queried: \(reason)"))
             }
         }
     }
@@ -248,14 +250,14 @@ package final class ReceiptCommandRunner: CommandRunner {
     private func stopGuarded(_ act: Action, on node: Node?) async -> CommandReport? {
         let end = ContinuousClock.now + self.patience.stop
         var pause = Backoff(longest: .seconds(5))
-        var last = "the host did not answer"
+        var last = "the host did not respond"
         repeat {
             switch await self.tellToStop(act, on: node, until: end) {
             case .report(let report):
                 switch report.answer {
                 case .doubt(.unreadable(let why)): last = why
                 case .doubt(.notConfirmedGone), .running, .opened, .swept, .stored, .never(sealed: false):
-                    last = CommandReport(report).ending.doubt ?? "it still runs"
+                    last = CommandReport(report).ending.doubt ?? "it is still running"
                 case .refused(let refusal):
                     return .inDoubtAfterStop("\(refusal)")
                 case .done, .never(sealed: true), .doubt: return CommandReport(report)
@@ -328,7 +330,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         var pause = Backoff(longest: .seconds(4))
         var isRunning = false
         let end = clock.now + act.timeout.duration + Self.grace + ReceiptWrapper.confirmation + self.patience.slack
-        var last = "the host did not answer"
+        var last = "the host did not respond"
         var asksFirst = true
         while clock.now < end, !Task.isCancelled {
             let answer = await self.askOnce(act, at: place, attaching: !asksFirst, until: end - clock.now)
@@ -338,14 +340,14 @@ package final class ReceiptCommandRunner: CommandRunner {
                 case .running:
                     asksFirst = false
                     isRunning = true
-                    last = "it still runs"
+                    last = "it is still running"
                 case .doubt(.unreadable(let why)):
                     last = why
                     _ = await pause.rest()
                 // "Never" is only believed when it is sealed, and a refusal to answer is no answer.
                 case .never(sealed: false): return CommandReport(.inDoubt(reason: "its receipt is gone"))
                 case .refused(let refusal):
-                    return CommandReport(.inDoubt(reason: "the host does not say what became of it: \(refusal)"))
+                    return CommandReport(.inDoubt(reason: "the host cannot report its result: \(refusal)"))
                 default: return CommandReport(report)
                 }
             case .notSent(let reason), .broken(let reason):
@@ -360,7 +362,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                 return stopped
             }
         }
-        return CommandReport(.inDoubt(reason: "the host could not be asked in time: \(last)"))
+        return CommandReport(.inDoubt(reason: "the host could not be queried in time: \(last)"))
     }
 
     private func askOnce(_ act: Action, at place: Place, attaching: Bool, until: Duration) async -> Spoken {
@@ -422,7 +424,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             let report = parser.finish(exitStatus: status)
             return Self.refusalToBecome(report, status, errors, at: place).map { .notSent($0) } ?? .report(report)
         // The shell is gone, and the command is not its child.
-        case .ended: return .broken("the shell on this machine was ended")
+        case .ended: return .broken("the local shell was terminated")
         case .broken(let reason):
             let report = parser.finish(exitStatus: nil)
             if case .doubt(.unreadable) = report.answer {

@@ -61,8 +61,8 @@ extension ReceiptCommandRunner {
         if let pinned, pinned.incarnation != found {
             throw PlaceError(
                 message: """
-                    the receipts on \(place.name) are not those with which this run began there: they were deleted and begun anew. \
-                    What the run sent there before cannot be told from what never ran; start a new run
+                    the receipts on \(place.name) were deleted and recreated after this run started. \
+                    The results of its earlier commands there are unknown; check the host and start a new run
                     """
             )
         }

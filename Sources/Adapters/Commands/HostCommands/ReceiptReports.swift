@@ -65,11 +65,11 @@ extension CommandReport {
                 case .timedOut: .timedOut
                 case .stopped: .stopped
                 }
-            case .never: .notSent(reason: "it never began, and cannot any more")
+            case .never: .notSent(reason: "it never started, and can no longer start")
             case .refused(let refusal): .notSent(reason: "\(refusal)")
             case .doubt(let doubt): .inDoubt(reason: "\(doubt)", mayStillRun: doubt.leavesItRunning)
-            case .running: .inDoubt(reason: "it still runs")
-            case .opened, .swept, .stored: .inDoubt(reason: "the host answered another question")
+            case .running: .inDoubt(reason: "it is still running")
+            case .opened, .swept, .stored: .inDoubt(reason: "the host sent an unexpected response")
             }
         self.init(
             ending,
@@ -82,7 +82,7 @@ extension CommandReport {
 
 extension CommandReport {
     static func inDoubtAfterStop(_ reason: String) -> CommandReport {
-        CommandReport(.inDoubt(reason: "it was told to stop, and nobody could confirm that it is gone: \(reason)"))
+        CommandReport(.inDoubt(reason: "it was signalled to stop, but its exit could not be confirmed: \(reason)"))
     }
 }
 

@@ -14,7 +14,7 @@ struct SSHHosts: Sendable {
 
     func host(of node: Node) throws(Problem) -> SSHHost {
         guard let access = node.ssh else {
-            throw Problem(message: "the inventory does not say how \(node.name) is reached by SSH; give it 'ssh:'")
+            throw Problem(message: "\(node.name) has no SSH access in the configuration; add 'ssh:' to it")
         }
         var host = try self.host(named: node.name.text, access)
         for jump in access.jumps ?? [] {
@@ -25,7 +25,7 @@ struct SSHHosts: Sendable {
 
     private func host(named name: String, _ access: SSHAccess) throws(Problem) -> SSHHost {
         guard let port = UInt16(exactly: access.port) else {
-            throw Problem(message: "\(name): \(access.port) is no port")
+            throw Problem(message: "\(name): \(access.port) is not a valid port")
         }
         var keys: [SSHPublicKey] = []
         for line in access.hostKeys {
@@ -45,7 +45,7 @@ struct SSHHosts: Sendable {
     private static func identity(of name: String, _ access: SSHAccess) throws(Problem) -> SSHIdentity {
         if let agent = access.agent {
             guard let socket = agent.socket ?? SecretReading.variable("SSH_AUTH_SOCK") else {
-                throw Problem(message: "\(name): there is no ssh-agent; the environment has no SSH_AUTH_SOCK")
+                throw Problem(message: "\(name): no ssh-agent is available, because SSH_AUTH_SOCK is not set")
             }
             do throws(SSHPublicKey.FormatError) {
                 return .agent(socket: socket, publicKey: try SSHPublicKey(keyOrCertificate: agent.publicKey))
@@ -60,7 +60,7 @@ struct SSHHosts: Sendable {
             let passphrase = SSHPassphrase(try SecretReading.read(source).reveal())
             return .keyFile(path: access.identityFile, passphrase: passphrase)
         } catch {
-            throw Problem(message: "\(name): the passphrase of its key is not to be had: \(error.message)")
+            throw Problem(message: "\(name): the passphrase of its key is unavailable: \(error.message)")
         }
     }
 

@@ -40,33 +40,35 @@ package struct StoreFinding: Hashable, Sendable {
         switch facts.state {
         case .refused(let message): self.findings.append(Finding("store", .wrong, message: message))
         case .missing(let nearest, false):
-            let says = "\(facts.folder) is not there and cannot be made: \(nearest) is no folder that can be written to"
-            self.findings.append(Finding("store", .wrong, says, cure: "name another folder in 'store:'"))
+            let says = "\(facts.folder) does not exist and cannot be created: \(nearest) is not a writable directory"
+            self.findings.append(Finding("store", .wrong, says, cure: "set another directory in 'store:'"))
         case .missing(_, true):
-            self.findings.append(Finding("store", .note, "\(facts.folder) is made when the first run starts"))
+            self.findings.append(Finding("store", .note, "\(facts.folder) will be created when the first run starts"))
         case .there(_, _, let unfinished, let inDoubt):
             if inDoubt > 0 {
                 let what = inDoubt == 1 ? "a run has" : "\(inDoubt) runs have"
-                let cure = "'selfheal runs' names them; look at the hosts, then say it with 'selfheal settle RUN STEP'"
-                self.findings.append(Finding("store", .wrong, "\(what) ended and left something in doubt", cure: cure))
+                let cure =
+                    "list them with 'selfheal runs', check the hosts, then record the result with 'selfheal "
+                    + "settle RUN STEP'"
+                self.findings.append(Finding("store", .wrong, "\(what) ended with a command in doubt", cure: cure))
             }
             if unfinished > 0, facts.engine == nil {
-                let what = unfinished == 1 ? "a run has not ended" : "\(unfinished) runs have not ended"
-                let cure = "'selfheal resume' goes on with it, 'selfheal cancel RUN' ends it"
-                self.findings.append(Finding("store", .wrong, "\(what), and no engine is at work", cure: cure))
+                let what = unfinished == 1 ? "a run is unfinished" : "\(unfinished) runs are unfinished"
+                let cure = "continue with 'selfheal resume', or stop with 'selfheal cancel RUN'"
+                self.findings.append(Finding("store", .wrong, "\(what), and no engine is running", cure: cure))
             }
         }
         if let freeze = facts.freeze {
-            let says = "\(freeze); nothing that changes the world is sent"
-            self.findings.append(Finding("store", .note, says, cure: "'selfheal unfreeze' lifts it"))
+            let says = "\(freeze); commands that change anything are refused"
+            self.findings.append(Finding("store", .note, says, cure: "run 'selfheal unfreeze' to lift the freeze"))
         }
         guard let free = facts.freeBytes else {
-            self.findings.append(Finding("store", .unknown, "how much space is free there could not be found out"))
+            self.findings.append(Finding("store", .unknown, "the free disk space could not be determined"))
             return
         }
         if free < Self.leastFreeBytes {
-            let says = "\(ByteCount.text(free)) are free for \(facts.folder), and a full disk stops every run"
-            let cure = "make room: at least \(ByteCount.text(Self.leastFreeBytes))"
+            let says = "only \(ByteCount.text(free)) are free for \(facts.folder), and a full disk stops every run"
+            let cure = "free at least \(ByteCount.text(Self.leastFreeBytes))"
             self.findings.append(Finding("store", .wrong, says, cure: cure))
         }
     }
@@ -75,18 +77,18 @@ package struct StoreFinding: Hashable, Sendable {
     package var summary: String {
         var parts: [String] = []
         switch self.facts.state {
-        case .missing: parts.append("not there yet")
+        case .missing: parts.append("not created yet")
         case .refused: parts.append("cannot be used")
         case .there(let schema, let runs, let unfinished, let inDoubt):
             parts.append("schema \(schema), \(runs) run\(runs == 1 ? "" : "s")")
             if unfinished > 0 {
-                parts.append("\(unfinished) not ended")
+                parts.append("\(unfinished) unfinished")
             }
             if inDoubt > 0 {
                 parts.append("\(inDoubt) in doubt")
             }
         }
-        parts.append(self.facts.engine.map { "engine: process \($0)" } ?? "no engine at work")
+        parts.append(self.facts.engine.map { "engine: process \($0)" } ?? "no engine running")
         if let free = self.facts.freeBytes {
             parts.append("\(ByteCount.text(free)) free")
         }
@@ -114,8 +116,13 @@ package struct ChannelFacts: Hashable, Sendable {
             return self.check ?? Finding(self.name, .unknown, "the channel was not checked")
         }
         let names = self.missing.map { "'\($0)'" }.joined(separator: ", ")
-        let cure = "export it before selfheal starts; under systemd, 'EnvironmentFile=' does"
-        return Finding(self.name, .wrong, "the environment has no \(names), so nobody is told by it", cure: cure)
+        let cure = "export it before starting selfheal; under systemd, use 'EnvironmentFile='"
+        return Finding(
+            self.name,
+            .wrong,
+            "\(names) is not set in the environment, so this channel cannot send notifications",
+            cure: cure
+        )
     }
 }
 

@@ -121,11 +121,11 @@ package struct HostFinding: Hashable, Sendable {
         switch facts.visit {
         case .noAccess:
             self.findings = [
-                Finding(facts.node, .note, "the configuration has no 'ssh:' for it, so no command can be sent there")
+                Finding(facts.node, .note, "it has no 'ssh:' in the configuration, so commands cannot run on it")
             ]
         case .notAsked(let limit):
             self.findings = [
-                Finding(facts.node, .unknown, "not asked: \(limit) were over", cure: "give more time with --timeout")
+                Finding(facts.node, .unknown, "not checked: the timeout of \(limit) expired", cure: "raise --timeout")
             ]
         case .stopped(let check, let passed, let says): self.stop(at: check, passed, says)
         case .answered(let answer): self.judge(answer)
@@ -176,20 +176,23 @@ package struct HostFinding: Hashable, Sendable {
 
     private mutating func judgeFolder(_ answer: HostAnswer) {
         guard !answer.isWritable else {
-            self.add(.receipts, .fine, answer.nearest == answer.folder ? "ok" : "to come")
+            self.add(.receipts, .fine, answer.nearest == answer.folder ? "ok" : "not yet")
             return
         }
         let says =
             answer.nearest == answer.folder
-            ? "the folder of receipts, \(answer.folder), cannot be written to"
-            : "the folder of receipts, \(answer.folder), cannot be made: \(answer.nearest) is no folder that can be written to"
-        let cure = "every command would be refused; give \(answer.nearest) to \(Self.user(of: answer)), or move it away"
+            ? "the receipt directory \(answer.folder) is not writable"
+            : "the receipt directory \(answer.folder) cannot be created: \(answer.nearest) is not a writable "
+                + "directory"
+        let cure =
+            "every command would be refused; make \(answer.nearest) writable for \(Self.user(of: answer)), or "
+            + "move it away"
         self.add(.receipts, .wrong, "NO", Finding(self.node, .wrong, says, cure: cure))
     }
 
     private mutating func judgeSpace(_ answer: HostAnswer) {
         guard let free = answer.freeKibibytes else {
-            let finding = Finding(self.node, .unknown, "how much space is free for receipts could not be found out")
+            let finding = Finding(self.node, .unknown, "the free disk space for receipts could not be determined")
             self.add(.space, .unknown, "?", finding)
             return
         }
@@ -202,8 +205,8 @@ package struct HostFinding: Hashable, Sendable {
         let finding = Finding(
             self.node,
             .wrong,
-            "\(word) are free at \(answer.nearest), and commands may need \(least) for receipts and output",
-            cure: "make room on that disk"
+            "only \(word) are free at \(answer.nearest), and commands may need \(least) for receipts and output",
+            cure: "free space on that disk"
         )
         self.add(.space, .wrong, word, finding)
     }
@@ -224,13 +227,13 @@ package struct HostFinding: Hashable, Sendable {
             self.node,
             .wrong,
             "its clock is \(Milliseconds(Int64(aside * 1_000)).rounded) \(ahead < 0 ? "behind" : "ahead of") this machine's",
-            cure: "no promise of Selfheal rests on it, but logs and certificates do; look at 'timedatectl' on both"
+            cure: "Selfheal does not depend on it, but logs and certificates do; check 'timedatectl' on both machines"
         )
         self.add(.clock, .wrong, word, finding)
     }
 
     private static func user(of answer: HostAnswer) -> String {
-        answer.user.map { "user '\($0)'" } ?? "the user that logs in"
+        answer.user.map { "user '\($0)'" } ?? "the login user"
     }
 
     private static func program(_ path: String) -> String {

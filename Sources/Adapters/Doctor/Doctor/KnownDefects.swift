@@ -53,7 +53,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libssh,
             id: "CVE-2023-48795",
-            what: "somebody in between can drop messages of the key exchange (Terrapin)",
+            what: "a man in the middle can drop messages of the key exchange (Terrapin)",
             fixedIn: ["0.9.8"],
             fixedSince: "0.10.6",
             debian12: "0.10.6-0+deb12u1"
@@ -62,7 +62,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libssh,
             id: "CVE-2025-5372",
-            what: "a failed derivation of keys is taken for a success",
+            what: "a failed key derivation is treated as a success",
             fixedIn: [],
             fixedSince: "0.11.2",
             debian12: "0.10.6-0+deb12u2"
@@ -70,7 +70,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libssh,
             id: "CVE-2025-5987",
-            what: "a failure of ChaCha20 with OpenSSL is taken for a success",
+            what: "a ChaCha20 failure with OpenSSL is treated as a success",
             fixedIn: [],
             fixedSince: "0.11.2",
             debian12: "0.10.6-0+deb12u2"
@@ -79,7 +79,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libssh,
             id: "CVE-2025-8277",
-            what: "a server can make it leak memory by wrong guesses in the key exchange",
+            what: "a server can cause a memory leak with wrong guesses in the key exchange",
             fixedIn: [],
             fixedSince: "0.11.3",
             debian12: "0.10.6-0+deb12u2"
@@ -88,14 +88,14 @@ extension KnownDefect {
         KnownDefect(
             library: .libssh,
             id: "CVE-2026-59847",
-            what: "the tag of AES-GCM is not checked rightly with OpenSSL",
+            what: "the AES-GCM tag is not verified correctly with OpenSSL",
             fixedIn: ["0.11.5"],
             debian12: "0.10.6-0+deb12u3"
         ),
         KnownDefect(
             library: .libssh,
             id: "CVE-2026-59850",
-            what: "data for a channel that is closed is read after it was freed",
+            what: "use after free when data arrives for a closed channel",
             fixedIn: ["0.11.5"],
             debian12: "0.10.6-0+deb12u3"
         ),
@@ -106,7 +106,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libcurl,
             id: "CVE-2023-38545",
-            what: "a long host name overflows a buffer in the greeting of a SOCKS5 proxy",
+            what: "a long host name overflows a buffer in the SOCKS5 handshake",
             since: "7.69.0",
             fixedIn: [],
             fixedSince: "8.4.0",
@@ -116,7 +116,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libcurl,
             id: "CVE-2026-3784",
-            what: "a proxy's connection is used again for other credentials",
+            what: "a proxy connection is reused with different credentials",
             since: "7.7.0",
             fixedIn: ["8.14.2", "8.16.1"],
             fixedSince: "8.19.0",
@@ -126,7 +126,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libcurl,
             id: "CVE-2026-7168",
-            what: "one proxy is told what was meant to log in at another",
+            what: "one proxy's credentials are sent to another proxy",
             since: "7.12.0",
             fixedIn: ["8.14.2", "8.16.1"],
             fixedSince: "8.20.0",
@@ -136,11 +136,11 @@ extension KnownDefect {
         KnownDefect(
             library: .libcurl,
             id: "CVE-2026-4873",
-            what: "a mail that needs encryption may go over an open connection without",
+            what: "a mail that requires TLS may reuse an unencrypted connection",
             since: "7.20.0",
             fixedIn: ["8.14.2", "8.16.1"],
             fixedSince: "8.20.0",
-            noHarm: "each mail has a connection of its own"
+            noHarm: "each mail uses its own connection"
         ),
     ]
 
@@ -149,7 +149,7 @@ extension KnownDefect {
         KnownDefect(
             library: .openssl,
             id: "CVE-2025-9230",
-            what: "reads and writes beyond a buffer when a password-encrypted message is opened",
+            what: "out-of-bounds read and write when decrypting a password-encrypted message",
             fixedIn: ["3.0.18", "3.2.6", "3.3.5", "3.4.3"],
             fixedSince: "3.5.4",
             debian12: "3.0.17-1~deb12u3"
@@ -168,7 +168,7 @@ extension KnownDefect {
         KnownDefect(
             library: .openssl,
             id: "CVE-2026-31789",
-            what: "turning bytes into hexadecimal text overflows a buffer",
+            what: "hexadecimal encoding overflows a buffer",
             fixedIn: ["3.4.5"],
             debian12: "3.0.19-1~deb12u2"
         ),
@@ -179,17 +179,17 @@ extension KnownDefect {
         KnownDefect(
             library: .sqlite,
             id: "the WAL-reset bug",
-            what: "a database is damaged when two connections write or checkpoint at the same instant",
+            what: "a database is corrupted when two connections write or checkpoint at the same instant",
             since: "3.7.0",
             fixedIn: [],
             fixedSince: "3.51.3",
-            noHarm: "one connection alone writes and checkpoints the store"
+            noHarm: "only one connection writes and checkpoints the store"
         ),
         // sqlite.org, release notes of 3.50.2.
         KnownDefect(
             library: .sqlite,
             id: "CVE-2025-6965",
-            what: "a query with very many aggregates damages memory",
+            what: "a query with very many aggregates corrupts memory",
             fixedIn: [],
             fixedSince: "3.50.2",
             debian12: "3.40.1-2+deb12u2"
@@ -201,7 +201,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libyaml,
             id: "CVE-2014-9130",
-            what: "a wrapped string ends the program",
+            what: "a wrapped string crashes the program",
             fixedIn: [],
             fixedSince: "0.1.7",
             debian12: "0.1.6-3"
@@ -210,7 +210,7 @@ extension KnownDefect {
         KnownDefect(
             library: .libyaml,
             id: "CVE-2014-2525",
-            what: "a tag with an escaped address overflows a buffer",
+            what: "a tag with an escaped URI overflows a buffer",
             fixedIn: [],
             fixedSince: "0.1.6",
             debian12: "0.1.4-3.2"

@@ -76,7 +76,7 @@ package struct LibraryFinding: Hashable, Sendable {
     package var finding: Finding {
         let name = self.facts.library.rawValue
         guard let version = self.facts.version else {
-            return Finding(name, .unknown, "its version could not be asked for")
+            return Finding(name, .unknown, "its version could not be determined")
         }
         let open = self.defects.filter { $0.state == .open && $0.defect.noHarm == nil }
         if !open.isEmpty {
@@ -89,8 +89,8 @@ package struct LibraryFinding: Hashable, Sendable {
             return Finding(
                 name,
                 .unknown,
-                "whether \(ids) is fixed in it is not known: \(self.whyUnknown(version))",
-                cure: "look it up where the library comes from"
+                "it is unknown whether \(ids) is fixed: \(self.whyUnknown(version))",
+                cure: "check with the library's vendor"
             )
         }
         let harmless = self.defects.filter { $0.state == .open }
@@ -98,27 +98,28 @@ package struct LibraryFinding: Hashable, Sendable {
             return Finding(
                 name,
                 .note,
-                "\(first.defect.id) is open, and does not reach us: \(first.defect.noHarm ?? "")"
+                "\(first.defect.id) is not fixed, but does not affect Selfheal: \(first.defect.noHarm ?? "")"
             )
         }
-        return Finding(name, .fine, "all \(self.defects.count) defects of the table are fixed")
+        return Finding(name, .fine, "all \(self.defects.count) known defects are fixed")
     }
 
     private func whyUnknown(_ version: String) -> String {
         switch self.facts.package {
-        case .debian(let name, let revision): "nothing says what the package \(name) \(revision) adds to \(version)"
-        case .none(let file): "no package has brought \(file), so who built it may have added the fix"
-        case .unknown(let reason): "\(reason), and \(version) may have the fix added"
+        case .debian(let name, let revision):
+            "the patches that the package \(name) \(revision) adds to \(version) are unknown"
+        case .none(let file): "\(file) does not belong to a package, so it may have been built with the fix"
+        case .unknown(let reason): "\(reason), and \(version) may include the fix as a patch"
         }
     }
 
     private func cure(_ open: [KnownDefect]) -> String {
         if case .debian(let name, _) = self.facts.package, let newest = open.compactMap(\.debian12).max() {
-            return "bring it to \(newest) or later: apt-get update && apt-get install --only-upgrade \(name)"
+            return "upgrade it to \(newest) or later: apt-get update && apt-get install --only-upgrade \(name)"
         }
         let versions = open.flatMap { $0.fixedIn + ($0.fixedSince.map { [$0] } ?? []) }
         let newest = versions.max().map { " \($0) or later" } ?? " a version with the fix"
-        return "bring it to\(newest)"
+        return "upgrade it to\(newest)"
     }
 }
 

@@ -31,7 +31,11 @@ package enum ClusterIDCheck {
             return await group.reduce(into: [Finding]()) { if let finding = $1 { $0.append(finding) } }
         }
         return findings.max { $0.grade < $1.grade }
-            ?? Finding("zookeeper", .unknown, "the cluster id was not checked, because no member let us read it")
+            ?? Finding(
+                "zookeeper",
+                .unknown,
+                "the cluster id was not checked, because it could not be read from any member"
+            )
     }
 
     private static func finding(for answer: ZooKeeperAnswers.ClusterID?, _ inventory: Inventory) -> Finding? {

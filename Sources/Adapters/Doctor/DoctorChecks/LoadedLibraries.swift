@@ -29,7 +29,7 @@ package struct LoadedLibraries: Sendable {
         }
         // Files may be known by the name they had before /lib became a link to /usr/lib.
         guard let owner = await Self.ask(["--search", "*/\(Self.name(file))"]) else {
-            return .unknown(because: "dpkg-query is not there or did not answer")
+            return .unknown(because: "dpkg-query is missing or did not respond")
         }
         guard let package = Self.owner(of: file, in: owner) else {
             return .none(file: file)

@@ -22,7 +22,7 @@ package enum DescriptorLimit {
 
         package var description: String {
             """
-            \(self.nodes) nodes need \(self.needed) open files and connections at once, and this process may have \(self.allowed); raise \
+            \(self.nodes) nodes need \(self.needed) open files and connections at once, but this process is limited to \(self.allowed); raise \
             its hard limit: LimitNOFILE=\(self.needed) in its systemd unit, 'nofile' in /etc/security/limits.conf, or 'ulimit -Hn' as root
             """
         }

@@ -21,14 +21,14 @@ extension LiveProbeRunner {
         if let server = asked.server {
             guard let known = HostAndPort(server) ?? HostAndPort("\(server):53") ?? HostAndPort(host: server, port: 53)
             else {
-                return ["problem": .string("'\(server)' is no address of a name server")]
+                return ["problem": .string("'\(server)' is not a valid name server address")]
             }
             servers = [known]
         } else {
             servers = ResolverFile.servers(in: ResolverFile.read(self.resolverFile))
         }
         guard !servers.isEmpty else {
-            return ["problem": .string("'\(self.resolverFile)' names no server; give the probe a 'server'")]
+            return ["problem": .string("'\(self.resolverFile)' lists no name server; give the probe a 'server'")]
         }
         return await self.ask(question, named: asked, of: servers, timeout)
     }
@@ -65,7 +65,7 @@ extension LiveProbeRunner {
                     ]
                 case .success(let answer):
                     hasAnswered = true
-                    problems.append("\(server.host) cannot tell: \(Self.word(for: answer.code))")
+                    problems.append("\(server.host) returned an error: \(Self.word(for: answer.code))")
                 case .failure(let malformed): problems.append("\(server.host): \(malformed.message)")
                 }
             } catch {
@@ -79,16 +79,16 @@ extension LiveProbeRunner {
     }
 
     private static func problem(_ answer: DNSQuery.Answer, _ asked: DNSProbeSpec<String>) -> String {
-        if answer.code == 3 { return "there is no name '\(asked.name)'" }
+        if answer.code == 3 { return "the name '\(asked.name)' does not exist" }
         return answer.addresses.isEmpty ? "'\(asked.name)' has no address of type \(asked.type.rawValue)" : ""
     }
 
     private static func word(for code: UInt8) -> String {
         switch code {
-        case 1: "it does not understand the question (FORMERR)"
-        case 2: "it has failed (SERVFAIL)"
-        case 4: "it does not do that (NOTIMP)"
-        case 5: "it does not want to (REFUSED)"
+        case 1: "invalid query (FORMERR)"
+        case 2: "server failure (SERVFAIL)"
+        case 4: "not implemented (NOTIMP)"
+        case 5: "query refused (REFUSED)"
         default: "code \(code)"
         }
     }

@@ -34,7 +34,7 @@ extension LiveProbeRunner {
         read: (HTTPResponse) -> [String: Fact]
     ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
-            return ["problem": .string("'\(request.origin)' cannot be asked from here")]
+            return ["problem": .string("this engine cannot send requests to '\(request.origin)'")]
         }
         var request = request
         let used: [Secret<String>]

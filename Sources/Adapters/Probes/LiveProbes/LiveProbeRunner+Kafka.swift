@@ -23,7 +23,7 @@ extension LiveProbeRunner {
             }
             probe = found
         } catch {
-            return ["problem": .string("the password for Kafka is not to be had: \(error.message)")]
+            return ["problem": .string("the Kafka password is unavailable: \(error.message)")]
         }
         let asked = Set(questions.compactMap { ProbeKafka.KafkaProbeSpec(rawValue: $0.rawValue) })
         let start = ContinuousClock.now

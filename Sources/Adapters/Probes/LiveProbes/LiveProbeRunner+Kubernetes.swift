@@ -17,10 +17,12 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let access = inventory.kubernetes else {
-            return ["problem": .string("the configuration does not say where the API is: kubernetes: { url: … }")]
+            return [
+                "problem": .string("the address of the Kubernetes API is not configured; add kubernetes: { url: … }")
+            ]
         }
         for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesProbeSpec<String>.isName(name) {
-            return ["problem": .string("Kubernetes has nothing that is called '\(name)'")]
+            return ["problem": .string("'\(name)' is not a valid Kubernetes name")]
         }
         var used: [Secret<String>] = []
         let base: String
@@ -44,7 +46,7 @@ extension LiveProbeRunner {
                 used.append(Secret(token))
                 request.headers.append(HTTPHeader("Authorization", "Bearer \(token)"))
             } catch {
-                return ["problem": .string("the token for Kubernetes is not to be had: \(error.message)")]
+                return ["problem": .string("the Kubernetes token is unavailable: \(error.message)")]
             }
         }
         let deadline = ContinuousClock.now + timeout.duration
@@ -102,14 +104,14 @@ struct KubernetesAnswer {
         case "Status": self.facts = Self.refusal(asked, status, json)
         case "Pod":
             guard let name = asked.pod, let pod = Pod(json), pod.name == name, pod.namespace == asked.namespace else {
-                self.facts = ["problem": .string("the answer is of another pod, or has another form")]
+                self.facts = ["problem": .string("the response describes another pod, or has an unexpected format")]
                 return
             }
             self.facts = Self.sum([pod])
         case "PodList":
             self.facts = Self.list(asked, json)
         default:
-            self.facts = ["problem": .string("not Kubernetes: status \(status), and the answer is no pod")]
+            self.facts = ["problem": .string("not Kubernetes: status \(status), and the response is not a pod")]
         }
     }
 
@@ -131,14 +133,14 @@ struct KubernetesAnswer {
 
     private static func list(_ asked: KubernetesProbeSpec<String>, _ json: JSON) -> [String: Fact] {
         guard asked.pod == nil, let items = json["items"]?.arrayValue else {
-            return ["problem": .string("the answer is no list of the pods that were asked for")]
+            return ["problem": .string("the response is not the requested list of pods")]
         }
         guard json["metadata"]?["continue"]?.stringValue ?? "" == "" else {
-            return ["problem": .string("the answer is not the whole list of pods")]
+            return ["problem": .string("the list of pods in the response is incomplete")]
         }
         let pods = items.compactMap { Pod($0) }
         guard pods.count == items.count, pods.allSatisfy({ $0.namespace == asked.namespace }) else {
-            return ["problem": .string("the list has something that is no pod of '\(asked.namespace)'")]
+            return ["problem": .string("the list contains an item that is not a pod of '\(asked.namespace)'")]
         }
         // Jobs that are done, and pods that were driven out, stay in the list.
         return self.sum(pods.filter { !$0.hasEnded })

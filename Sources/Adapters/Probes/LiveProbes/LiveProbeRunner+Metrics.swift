@@ -34,7 +34,7 @@ extension LiveProbeRunner {
         } else {
             guard let node, let name = asked.port, let port = node.port(named: name).flatMap({ UInt16(exactly: $0) })
             else {
-                return ["problem": .string("there is no port '\(asked.port ?? "")' to ask")]
+                return ["problem": .string("the node has no port '\(asked.port ?? "")'")]
             }
             url = "http://\(WebURL.bracketed(node.host)):\(port)/jolokia/"
         }
@@ -62,7 +62,7 @@ extension LiveProbeRunner {
             do throws(JSONError) {
                 return read(response.status, try JSON(parsing: response.body))
             } catch {
-                let kind = response.header("Content-Type") ?? "nothing that it names"
+                let kind = response.header("Content-Type") ?? "no content type"
                 let hint = [401, 403].contains(response.status) ? "; check 'endpoints' in the configuration" : ""
                 return ["problem": .string("status \(response.status) and no JSON (\(kind)): \(error)\(hint)")]
             }
@@ -107,14 +107,14 @@ enum PrometheusAnswer {
     static func facts(_ status: Int, _ json: JSON) -> [String: Fact] {
         guard json["status"]?.stringValue == "success" else {
             let kind = json["errorType"]?.stringValue ?? "status \(status)"
-            let text = json["error"]?.stringValue ?? "the answer says neither 'success' nor an error"
+            let text = json["error"]?.stringValue ?? "the response has neither 'success' nor an error"
             return ["problem": .string(MetricText.cut("\(kind): \(text)"))]
         }
         if let warning = self.missingData(json) {
             return ["problem": .string(MetricText.cut("the result may be incomplete: \(warning)"))]
         }
         guard let kind = json["data"]?["resultType"]?.stringValue, let result = json["data"]?["result"] else {
-            return ["problem": .string("not Prometheus: the answer has no result")]
+            return ["problem": .string("not Prometheus: the response has no result")]
         }
         switch kind {
         case "scalar":
@@ -126,7 +126,8 @@ enum PrometheusAnswer {
             guard let series = result.arrayValue else { break }
             guard series.count <= self.seriesLimit else {
                 let text =
-                    "the query gives \(series.count) series, of which \(self.seriesLimit) are the most; aggregate them"
+                    "the query returned \(series.count) series, and the limit is \(self.seriesLimit); "
+                    + "aggregate them"
                 return ["problem": .string(text)]
             }
             let samples = series.compactMap(self.sample)
@@ -137,9 +138,13 @@ enum PrometheusAnswer {
                 ? .double(samples[0].value) : .unknown("the query gives \(samples.count) series instead of one")
             return facts
         default:
-            return ["problem": .string(MetricText.cut("the query gives a \(kind), which is no number of one moment"))]
+            return [
+                "problem": .string(
+                    MetricText.cut("the query returned a \(kind) instead of an instant vector or a scalar")
+                )
+            ]
         }
-        return ["problem": .string("not Prometheus: a \(kind) of another form")]
+        return ["problem": .string("not Prometheus: a \(kind) in an unexpected format")]
     }
 
     /// The server's warnings that it could not read all data; `nil` if there are none.
@@ -181,10 +186,10 @@ enum PrometheusAnswer {
 enum JolokiaAnswer {
     static func facts(_ status: Int, _ json: JSON) -> [String: Fact] {
         guard let own = json["status"]?.intValue else {
-            return ["problem": .string("not Jolokia: status \(status), and the answer has no 'status'")]
+            return ["problem": .string("not Jolokia: status \(status), and the response has no 'status'")]
         }
         guard own == 200, let value = json["value"] else {
-            let text = json["error"]?.stringValue ?? "the answer has no value"
+            let text = json["error"]?.stringValue ?? "the response has no value"
             return ["problem": .string(MetricText.cut("status \(own): \(text)"))]
         }
         var facts: [String: Fact] = ["problem": .string("")]
@@ -200,8 +205,8 @@ enum JolokiaAnswer {
         case .null: facts["problem"] = .string("the attribute has no value (null)")
         case .object(let members):
             let names = members.prefix(10).map(\.name).joined(separator: ", ")
-            facts["problem"] = .string(MetricText.cut("the value is composed of several; name one by 'path': \(names)"))
-        case .array: facts["problem"] = .string("the value is a list; name an element by 'path'")
+            facts["problem"] = .string(MetricText.cut("the value is composite; select a field with 'path': \(names)"))
+        case .array: facts["problem"] = .string("the value is a list; select an element with 'path'")
         }
         return facts
     }

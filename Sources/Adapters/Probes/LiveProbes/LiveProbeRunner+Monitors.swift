@@ -36,7 +36,7 @@ extension LiveProbeRunner {
         within time: Milliseconds? = nil
     ) async -> ProbeReport {
         guard let node = inventory[target], let monitor = node.allMonitors.first(where: { $0.name == name }) else {
-            return ProbeReport(target: target, facts: ["problem": .string("\(target) has no such monitor any more")])
+            return ProbeReport(target: target, facts: ["problem": .string("\(target) no longer has this monitor")])
         }
         let facts = await self.look(at: node, by: monitor, in: inventory, within: time)
         return ProbeReport(target: target, facts: facts)
@@ -49,7 +49,7 @@ extension LiveProbeRunner {
         within time: Milliseconds?
     ) async -> [String: Fact] {
         guard let question = monitor.question(about: node) else {
-            return ["problem": .string("what the monitor '\(monitor.title)' asks cannot be told from the inventory")]
+            return ["problem": .string("the inventory lacks a value that the monitor '\(monitor.title)' needs")]
         }
         let timeout = time ?? monitor.timeout ?? self.observationTimeout
         let facts =

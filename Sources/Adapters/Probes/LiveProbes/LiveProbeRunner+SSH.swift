@@ -41,7 +41,7 @@ extension LiveProbeRunner {
 
     func readDisk(of node: Node, _ timeout: Milliseconds) async -> ZooKeeperDiskState {
         guard let data = node.dataFolder else {
-            return .unknown("the inventory does not name the data_dir of \(node.name)")
+            return .unknown("\(node.name) has no data_dir in the configuration")
         }
         let arguments = DiskStateScript.arguments(dataDirectory: data, logDirectory: node.logFolder)
         let command = ReceiptCommand.script(DiskStateScript.text, arguments: arguments.map { ShellWord($0) })
@@ -54,7 +54,7 @@ extension LiveProbeRunner {
             )
             guard output.exitStatus == 0 else {
                 let words = String(decoding: output.standardError.prefix(200), as: UTF8.self)
-                return .unknown("looking at the disk ended with status \(output.exitStatus): \(words)")
+                return .unknown("the disk check exited with status \(output.exitStatus): \(words)")
             }
             return ZooKeeperDiskState(scriptOutput: output.standardOutput)
         } catch {

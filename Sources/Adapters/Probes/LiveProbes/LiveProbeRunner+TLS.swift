@@ -15,19 +15,19 @@ extension LiveProbeRunner {
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         guard let transfer = self.transfer else {
-            return ["problem": .string("TLS cannot be asked from here")]
+            return ["problem": .string("this engine cannot send TLS probes")]
         }
         let place: HostAndPort
         if let address = asked.address {
             guard let known = HostAndPort(address) else {
-                return ["problem": .string("'\(address)' is no host with a port")]
+                return ["problem": .string("'\(address)' is not a host and port")]
             }
             place = known
         } else {
             guard let node, let name = asked.port, let port = node.port(named: name).flatMap({ UInt16(exactly: $0) }),
                 let known = HostAndPort(host: node.host, port: port)
             else {
-                return ["problem": .string("there is no port '\(asked.port ?? "")' to ask")]
+                return ["problem": .string("the node has no port '\(asked.port ?? "")'")]
             }
             place = known
         }

@@ -54,7 +54,7 @@ extension LiveProbeRunner {
         )
         // Who takes connections is there, and hangs or is slow: nobody else could say more.
         guard own.outcome != .completed else {
-            facts["problem"] = .string("\(problem); it takes connections and does not answer")
+            facts["problem"] = .string("\(problem); it accepts connections but does not respond")
             return facts
         }
         let sights = await self.ask(vantage.filter { $0 != node.name }, in: inventory, about: node, port, timeout)
@@ -63,15 +63,15 @@ extension LiveProbeRunner {
         }
         let verdict: String
         if !names(.open).isEmpty {
-            verdict = "\(names(.open)) can reach it, so it is the way from here that is cut"
+            verdict = "\(names(.open)) can reach it, so only the route from Selfheal is broken"
         } else if !names(.refused).isEmpty {
             facts["serving"] = .bool(false)
             verdict = "\(names(.refused)) can reach the host, which refuses the connection"
         } else if !names(.silent).isEmpty {
             facts["serving"] = .bool(false)
-            verdict = "it is silent for \(names(.silent)), too"
+            verdict = "it does not respond to \(names(.silent)) either"
         } else {
-            verdict = "nobody else could be asked"
+            verdict = "no vantage point was available"
         }
         facts["health"] = facts["serving"] == .bool(false) ? .string("down") : nil
         facts["problem"] = .string("\(problem); \(verdict)")

@@ -167,12 +167,12 @@ package struct LiveProbeRunner: ProbeRunner {
                 // The address is not repeated: there may be a password in it.
                 return url.hasPrefix("https://") || url.hasPrefix("http://")
                     ? await self.askHTTPS(url, in: inventory, timeout)
-                    : ["problem": .string("the address begins neither with 'http://' nor with 'https://'")]
+                    : ["problem": .string("the URL must begin with 'http://' or 'https://'")]
             }
             (address, number, asked) = (parts.host, parts.port, parts.target)
         } else {
             guard let node, let port, let known = node.port(named: port).flatMap({ UInt16(exactly: $0) }) else {
-                return ["problem": .string("there is no port '\(port ?? "")' to ask")]
+                return ["problem": .string("the node has no port '\(port ?? "")'")]
             }
             let url = "http://\(WebURL.bracketed(node.host)):\(known)\(path)"
             if path.hasPrefix("/"), inventory.endpoint(for: url) != nil {

@@ -50,13 +50,13 @@ struct ClusterView: Hashable, Sendable {
     /// What two brokers do not tell alike about brokers and controller, in words; nothing if they agree.
     func difference(from other: ClusterView, comparesControllers: Bool) -> String? {
         if let own = self.clusterID, let their = other.clusterID, own != their {
-            return "it belongs to the cluster '\(their)', and this broker to '\(own)'"
+            return "it belongs to cluster '\(their)', but this broker belongs to '\(own)'"
         }
         if self.ids != other.ids {
-            return "it counts the brokers \(Self.list(other.ids)), and this broker \(Self.list(self.ids))"
+            return "it lists the brokers \(Self.list(other.ids)), but this broker lists \(Self.list(self.ids))"
         }
         if comparesControllers, self.controller != other.controller {
-            return "its controller is \(other.controller), and this broker's \(self.controller)"
+            return "its controller is \(other.controller), but this broker's is \(self.controller)"
         }
         return nil
     }
@@ -66,8 +66,8 @@ struct ClusterView: Hashable, Sendable {
         let own = (self.partitions(where: \.isUnderReplicated), self.partitions(where: \.isOffline))
         let their = (other.partitions(where: \.isUnderReplicated), other.partitions(where: \.isOffline))
         if own.0 == their.0, own.1 == their.1 { return nil }
-        return "it counts \(their.0.count) partitions under-replicated and \(their.1.count) offline, and this broker "
-            + "\(own.0.count) and \(own.1.count), or others"
+        return "it reports different partitions: \(their.0.count) under-replicated and \(their.1.count) offline, "
+            + "while this broker reports \(own.0.count) and \(own.1.count)"
     }
 
     private static func list(_ ids: Set<Int32>) -> String {

@@ -50,11 +50,12 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
             switch self.reason {
             case .connection(let outcome): "\(outcome)"
             case .hungUp:
-                "it closed the connection without an answer; does the listener want TLS or SASL, or others than 'kafka:' in the configuration says?"
+                "the broker closed the connection without a response; check that the TLS and SASL settings "
+                    + "under 'kafka:' match the listener"
             case .notKafka(let protocolName): "the port speaks \(protocolName), not plain Kafka"
-            case .malformed(let reason): "not Kafka's answer: \(reason)"
+            case .malformed(let reason): "invalid Kafka response: \(reason)"
             case .refused(let code): "\(code)"
-            case .noCommonVersion: "the broker has no version of it that is spoken here"
+            case .noCommonVersion: "the broker supports no version of this request that Selfheal supports"
             case .stranger(let text), .login(let text), .encryption(let text): text
             case .tooMuch(let text): text
             case .forbidden(let resources):
@@ -155,7 +156,7 @@ struct KafkaConnection: ~Copyable {
             throw self.problem(.refused(self.versions.error), KafkaAPI.apiVersions.name)
         }
         guard !self.versions.versions.isEmpty else {
-            throw self.problem(.malformed("it takes no request at all"), KafkaAPI.apiVersions.name)
+            throw self.problem(.malformed("it supports no requests"), KafkaAPI.apiVersions.name)
         }
     }
 
@@ -195,7 +196,9 @@ struct KafkaConnection: ~Copyable {
         guard length >= 4, length <= Request.replyLimit else {
             if let other = Self.otherProtocol(head) { throw self.problem(.notKafka(other), action) }
             throw self.problem(
-                .malformed("a length of \(Int32(truncatingIfNeeded: length)), and \(Request.replyLimit) are taken"),
+                .malformed(
+                    "the length \(Int32(truncatingIfNeeded: length)) is outside the limit of \(Request.replyLimit)"
+                ),
                 action
             )
         }

@@ -64,7 +64,8 @@ extension KafkaProbe {
         guard areTimesKnown else { return }
         guard unclear <= worst.age else {
             let text =
-                "records that were not read cannot be told from marks of transactions; they may be \(unclear / 1_000) seconds old"
+                "unread records cannot be distinguished from transaction markers; they may be "
+                + "\(unclear / 1_000) seconds old"
             report.problems.append(text)
             return
         }
@@ -82,7 +83,7 @@ extension KafkaProbe {
         // Groups of connectors and the like keep no offsets.
         let groups = listed.groups.filter { $0.protocolType == "consumer" || $0.protocolType.isEmpty }
         guard groups.count <= Self.groupLimit else {
-            let text = "\(groups.count) groups on one broker; \(Self.groupLimit) at most are looked at"
+            let text = "\(groups.count) groups on one broker; the limit is \(Self.groupLimit)"
             throw connection.problem(.tooMuch(text), KafkaAPI.listGroups.name)
         }
         var commits: Commits = [:]
@@ -236,7 +237,7 @@ struct LeaderLag: Sendable {
         }
         guard self.searches.isEmpty else {
             throw connection.problem(
-                .malformed("the times of its records lead nowhere after \(Self.rounds) questions"),
+                .malformed("the search for record timestamps did not finish after \(Self.rounds) requests"),
                 KafkaAPI.listOffsets.name
             )
         }
@@ -280,7 +281,10 @@ struct LeaderLag: Sendable {
             found[answer.partition] = answer
         }
         guard Set(found.keys) == Set(moments.keys) else {
-            throw connection.problem(.malformed("other partitions than were asked for"), KafkaAPI.listOffsets.name)
+            throw connection.problem(
+                .malformed("it contains other partitions than were requested"),
+                KafkaAPI.listOffsets.name
+            )
         }
         return found
     }

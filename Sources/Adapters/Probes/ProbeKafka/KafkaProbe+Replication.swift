@@ -28,7 +28,7 @@ extension KafkaProbe {
         }
         let topics = council.view.topics
         if let topic = topics.first(where: { $0.error != .none }) {
-            report.problems.append("the topic '\(topic.name)' cannot be seen: \(topic.error)")
+            report.problems.append("the topic '\(topic.name)' cannot be described: \(topic.error)")
             return
         }
         // A partition with all of its replicas in sync is neither at nor under its minimum, so a healthy cluster is not asked.
@@ -140,7 +140,7 @@ extension KafkaProbe {
         over connection: inout KafkaConnection
     ) async throws(KafkaProblem) -> [String: Int32] {
         guard topics.count <= Self.settingLimit else {
-            let text = "\(topics.count) topics; the settings of \(Self.settingLimit) at most are asked for"
+            let text = "\(topics.count) topics; the limit for reading topic settings is \(Self.settingLimit)"
             throw connection.problem(.tooMuch(text), KafkaAPI.describeConfigs.name)
         }
         var least: [String: Int32] = [:]
@@ -159,7 +159,7 @@ extension KafkaProbe {
                 least[answer.name] = number
             }
             guard names.allSatisfy({ least[$0] != nil }) else {
-                throw connection.problem(.malformed("not every topic was answered"), KafkaAPI.describeConfigs.name)
+                throw connection.problem(.malformed("some topics are missing"), KafkaAPI.describeConfigs.name)
             }
         }
         return least

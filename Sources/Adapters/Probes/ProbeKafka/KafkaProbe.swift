@@ -106,8 +106,8 @@ package struct KafkaProbe: Sendable {
     /// The cluster's identity comes first: what a stranger says is of no interest.
     func checkCluster(_ id: String?, of connection: borrowing KafkaConnection) throws(KafkaProblem) {
         guard let expected = self.clusterID, let id, id != expected else { return }
-        let text = "it belongs to the cluster '\(id)', and the configuration says '\(expected)'"
-        throw connection.problem(.stranger(text), "who are you")
+        let text = "it belongs to cluster '\(id)', but the configuration expects '\(expected)'"
+        throw connection.problem(.stranger(text), "identity check")
     }
 
     // MARK: A broker
@@ -167,7 +167,7 @@ package struct KafkaProbe: Sendable {
         }
         let here = view.brokers.filter { $0.host == self.endpoint.address && $0.port == Int32(self.endpoint.port) }
         if here.contains(where: { $0.id == id }) { return id }
-        guard here.isEmpty else { throw self.stranger("it is the broker \(here[0].id), and not \(id)") }
+        guard here.isEmpty else { throw self.stranger("it is broker \(here[0].id), not broker \(id)") }
         var answers: [DescribeConfigsRequest.Answer] = []
         do throws(KafkaProblem) {
             // One that says nothing to this must leave time for the rest.
@@ -185,15 +185,15 @@ package struct KafkaProbe: Sendable {
             return id
         }
         // Any other error, a missing right in the first place, says nothing about who it is.
-        guard answers.first?.error != .invalidRequest else { throw self.stranger("it is not the broker \(id)") }
+        guard answers.first?.error != .invalidRequest else { throw self.stranger("it is not broker \(id)") }
         return id
     }
 
     private func stranger(_ text: String) -> KafkaProblem {
         KafkaProblem(
-            reason: .stranger("\(text), as the configuration says"),
+            reason: .stranger("\(text); check its 'id' in the configuration"),
             peer: "\(self.endpoint.address):\(self.endpoint.port)",
-            action: "who are you"
+            action: "identity check"
         )
     }
 
@@ -216,7 +216,7 @@ package struct KafkaProbe: Sendable {
         }
         report.serving = council.view.ids.contains(own)
         if report.serving == false {
-            report.problems.append("the cluster does not count the broker \(own) among the living")
+            report.problems.append("the cluster does not list broker \(own) as alive")
         }
         report.controller = controller.map { $0 == own }
     }
@@ -238,7 +238,7 @@ package struct KafkaProbe: Sendable {
             report.take(quorum)
         } else if quorum == nil {
             report.problems.append(
-                "there is no quorum of controllers to ask: ZooKeeper elects this cluster's controller"
+                "this cluster has no controller quorum, because ZooKeeper elects its controller"
             )
         }
     }

@@ -72,14 +72,14 @@ struct MetadataCrossCheck {
 
     private mutating func hearOthers() async throws(KafkaProblem) {
         if !self.hasQuorum, self.view.controller < 0 {
-            self.doubt = "the cluster has no controller, so what this broker knows of it may be old"
+            self.doubt = "the cluster has no controller, so this broker's metadata may be out of date"
             return
         }
         var wanted = self.view.brokers.filter { $0.id != self.own }
         var needed = min(wanted.count, self.own == nil ? 2 : 1)
         if !self.hasQuorum, self.view.controller != self.own {
             guard let controller = self.view.broker(self.view.controller) else {
-                self.doubt = "the controller \(self.view.controller) is not among the brokers that are alive"
+                self.doubt = "the controller \(self.view.controller) is not among the live brokers"
                 return
             }
             try await self.compare(with: controller)

@@ -44,12 +44,12 @@ struct ScramExchange: Sendable {
         let text = String(decoding: challenge, as: UTF8.self)
         let parts = Self.parts(text)
         guard let nonce = parts["r"], nonce.hasPrefix(self.nonce), nonce.count > self.nonce.count else {
-            throw ParseError(message: "the broker answers to somebody else's beginning")
+            throw ParseError(message: "the broker's SCRAM nonce does not match")
         }
         guard let salt = parts["s"].flatMap({ Base64.bytes($0) }), !salt.isEmpty,
             let count = parts["i"].flatMap({ Int($0) }), Self.iterations.contains(count), parts["m"] == nil
         else {
-            throw ParseError(message: "the broker wants the password in a way that would not keep it")
+            throw ParseError(message: "the broker's SCRAM parameters are invalid or unsafe")
         }
         guard let pair = self.keys.pair(self.kind, self.password, salt: salt, iterations: count) else {
             throw ParseError(message: "cannot derive a SCRAM key from the password")
@@ -66,7 +66,7 @@ struct ScramExchange: Sendable {
     func check(_ end: [UInt8]) throws(ParseError) {
         let parts = Self.parts(String(decoding: end, as: UTF8.self))
         guard !self.expected.isEmpty, parts["v"].flatMap({ Base64.bytes($0) }) == self.expected else {
-            throw ParseError(message: "the broker cannot prove that it knows the password")
+            throw ParseError(message: "the broker's SCRAM signature is invalid")
         }
     }
 

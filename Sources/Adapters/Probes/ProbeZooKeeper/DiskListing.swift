@@ -46,7 +46,7 @@ struct DiskListing: Hashable, Sendable {
 
     init(parsing output: [UInt8]) throws(UnreadableAnswer) {
         guard output.count <= DiskStateScript.outputLimit else {
-            throw UnreadableAnswer("the disk script printed more than it can")
+            throw UnreadableAnswer("the output of the disk script exceeds its limit")
         }
         var lines = output.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)[...]
         if lines.last?.isEmpty == true { lines.removeLast() }
@@ -54,7 +54,7 @@ struct DiskListing: Hashable, Sendable {
             throw UnreadableAnswer("the disk script did not start; is there a POSIX sh on the host?")
         }
         guard lines.popLast()?.elementsEqual("done".utf8) == true else {
-            throw UnreadableAnswer("the output of the disk script is cut short")
+            throw UnreadableAnswer("the output of the disk script is truncated")
         }
         while let line = lines.popFirst() {
             let words = String(decoding: line, as: UTF8.self).split(separator: " ", omittingEmptySubsequences: false)
@@ -64,7 +64,7 @@ struct DiskListing: Hashable, Sendable {
             } else if words[0] == "problem" {
                 self.problems.append(words.dropFirst().joined(separator: " "))
             } else if !self.readFact(words) {
-                throw UnreadableAnswer("the disk script printed a line that is not its own: \(words[0].prefix(40))")
+                throw UnreadableAnswer("the disk script printed an unexpected line: \(words[0].prefix(40))")
             }
         }
     }
@@ -101,7 +101,7 @@ struct DiskListing: Hashable, Sendable {
     ) throws(UnreadableAnswer) {
         guard words.count == 5, let kind = Kind(rawValue: words[1]), let offset = Self.size(words[3]),
             let length = Self.size(words[4])
-        else { throw UnreadableAnswer("the disk script printed a line that is not its own: bytes") }
+        else { throw UnreadableAnswer("the disk script printed an unexpected line: bytes") }
         var decoder = Base64Decoder()
         while let line = lines.popFirst(), !line.elementsEqual("end".utf8) {
             if line.starts(with: "problem ".utf8) {

@@ -41,7 +41,7 @@ struct JuteReader {
 
     mutating func readString() throws(JuteError) -> String {
         guard let text = String(validating: try self.readBuffer(), as: UTF8.self) else {
-            throw JuteError(message: "a text that is not UTF-8")
+            throw JuteError(message: "a string is not valid UTF-8")
         }
         return text
     }
@@ -51,7 +51,7 @@ struct JuteReader {
         if count == -1 { return [] }
         // Each needs four bytes at least, so the count is bounded by what came.
         guard count >= 0, Int(count) <= self.rest.count / 4 else {
-            throw JuteError(message: "a list of \(count) texts in \(self.rest.count) bytes")
+            throw JuteError(message: "a list of \(count) strings in \(self.rest.count) bytes")
         }
         var texts: [String] = []
         for _ in 0..<count { texts.append(try self.readString()) }
@@ -60,7 +60,7 @@ struct JuteReader {
 
     private mutating func readNumber(bytes count: Int) throws(JuteError) -> UInt64 {
         guard self.rest.count >= count else {
-            throw JuteError(message: "\(count) bytes wanted where \(self.rest.count) are left")
+            throw JuteError(message: "expected \(count) bytes, but only \(self.rest.count) are left")
         }
         defer { self.rest = self.rest.dropFirst(count) }
         return self.rest.prefix(count).reduce(0) { $0 << 8 | UInt64($1) }

@@ -64,7 +64,7 @@ package struct ZooKeeperCode: Hashable, Sendable, CustomStringConvertible {
         case -8: "bad arguments"
         case -101: "no such node"
         case -102: "no permission"
-        case -103: "another version"
+        case -103: "version mismatch"
         case -108: "ephemeral nodes have no children"
         case -110: "the node exists"
         case -111: "the node has children"

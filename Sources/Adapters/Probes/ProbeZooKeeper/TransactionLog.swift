@@ -39,7 +39,7 @@ package struct TransactionLog: Hashable, Sendable {
     /// Reads a log from its first byte; bytes that are missing at the end must have been zeros.
     package init(whole bytes: [UInt8]) {
         guard bytes.count >= Self.headerLength else {
-            self.end = .corrupt(at: 0, reason: "the header is cut short")
+            self.end = .corrupt(at: 0, reason: "the header is truncated")
             return
         }
         guard bytes.starts(with: Self.magic) else {
@@ -77,7 +77,7 @@ package struct TransactionLog: Hashable, Sendable {
                 let later = Self.firstRecord(in: bytes, from: position + 1)
                 self.end =
                     later == nil
-                    ? .torn(at: position) : .corrupt(at: position, reason: "a broken record with whole ones after it")
+                    ? .torn(at: position) : .corrupt(at: position, reason: "a corrupt record is followed by valid ones")
                 return
             case .bad(let reason):
                 self.end = .corrupt(at: position, reason: reason)

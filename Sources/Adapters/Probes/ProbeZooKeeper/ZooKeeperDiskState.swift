@@ -104,17 +104,17 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             switch listing.directories[name] {
             case .ok: break
             case .absent: return "the \(title) does not exist or cannot be seen; check the path"
-            case .unreadable: return "the \(title) may not be read by the user of the connection"
+            case .unreadable: return "the SSH user cannot read the \(title)"
             case .notADirectory: return "the \(title) is not a directory"
-            case nil: return "the \(title) was not looked at"
+            case nil: return "the \(title) was not checked"
             }
         }
         for (name, title) in titles {
             switch listing.directories["\(name)-version-2"] {
             case .ok, .absent: break
-            case .unreadable: return "version-2 in the \(title) may not be read by the user of the connection"
+            case .unreadable: return "the SSH user cannot read version-2 in the \(title)"
             case .notADirectory: return "version-2 in the \(title) is not a directory"
-            case nil: return "version-2 in the \(title) was not looked at"
+            case nil: return "version-2 in the \(title) was not checked"
             }
         }
         return nil
@@ -146,17 +146,17 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             if listing.snapshotCount > self.snapshots.count {
                 return (
                     nil,
-                    .unknown("the newest \(self.snapshots.count) snapshots are broken; older ones were not looked at")
+                    .unknown("the newest \(self.snapshots.count) snapshots are corrupt; older ones were not checked")
                 )
             }
             guard case .broken(let reason) = self.snapshots[0].check else { return (nil, nil) }
-            return (nil, .damaged("no snapshot is whole; \(newest.name): \(reason)"))
+            return (nil, .damaged("no snapshot is valid; \(newest.name): \(reason)"))
         }
         if used.name != newest.name {
-            self.notes.append("\(newest.name) is broken; a server would start from \(used.name)")
+            self.notes.append("\(newest.name) is corrupt; a server would start from \(used.name)")
         }
         switch used.check {
-        case .ends: self.notes.append("of \(used.name) only the header and the end were checked")
+        case .ends: self.notes.append("only the header and the end of \(used.name) were checked")
         case .nameOnly: self.notes.append("\(used.name) is compressed and was not checked")
         case .checksum, .broken: break
         }
@@ -176,15 +176,15 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
                 continue
             }
             let log = part.offset == 0 ? TransactionLog(whole: part.bytes) : TransactionLog(lastPart: part.bytes)
-            if part.offset > 0 { self.notes.append("of \(file.name) only the last part was checked") }
+            if part.offset > 0 { self.notes.append("only the last part of \(file.name) was checked") }
             switch log.end {
             case .clean: break
-            case .torn: self.notes.append("the last record of \(file.name) is cut short; a server drops it")
+            case .torn: self.notes.append("the last record of \(file.name) is truncated; a server ignores it")
             case .corrupt(let position, let reason):
                 trouble = .damaged("\(file.name): \(reason), at byte \(part.offset + position)")
             case .noRecordFound:
                 self.lastZxid = .atLeast(max(snapshot ?? file.zxid, file.zxid))
-                self.notes.append("the last record of \(file.name) is too long to be looked at")
+                self.notes.append("the last record of \(file.name) is too long to check")
                 return trouble
             }
             if let last = log.lastZxid {
@@ -202,7 +202,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             ("currentEpoch", listing.currentEpoch, self.currentEpoch),
             ("acceptedEpoch", listing.acceptedEpoch, self.acceptedEpoch),
         ] where text != nil && value == nil {
-            return .damaged("\(name) holds no number")
+            return .damaged("\(name) does not contain a number")
         }
         if let current = self.currentEpoch, let accepted = self.acceptedEpoch, accepted < current {
             return .damaged("acceptedEpoch \(accepted) is lower than currentEpoch \(current)")

@@ -86,7 +86,7 @@ extension ZooKeeperReport {
             self.problems.append("\(word): the connection was closed without an answer")
             return Evidence()
         case .garbage(let what):
-            self.problems.append("\(word): not ZooKeeper's answer: \(what)")
+            self.problems.append("\(word): invalid ZooKeeper response: \(what)")
             return Evidence()
         case .unknown(let outcome):
             self.problems.append("\(word): \(outcome)")
@@ -156,10 +156,10 @@ extension ZooKeeperReport {
             self.problems.append("zabstate: \(text)")
             return Evidence(answered: true)
         case .refused:
-            self.problems.append("zabstate: the AdminServer's port refuses connections; is it switched on?")
+            self.problems.append("zabstate: the AdminServer's port refuses connections; check that it is enabled")
             return Evidence()
         case .garbage(let what):
-            self.problems.append("zabstate: not an AdminServer's answer: \(what)")
+            self.problems.append("zabstate: invalid AdminServer response: \(what)")
             return Evidence()
         case .unknown(let outcome):
             self.problems.append("zabstate: \(outcome)")
@@ -220,7 +220,7 @@ extension ZooKeeperReport {
             self.problems.append("the answers disagree on whether the member serves; it is changing state")
         } else if refusals > 0, clientPort.contains(where: { $0.answered == nil }) {
             // One port that refuses one connection and swallows another: a firewall, or a process just ending.
-            self.problems.append("the client port refused one connection and left another without an answer")
+            self.problems.append("the client port refused one connection and did not respond on another")
         } else {
             self.serving = claims.first
         }

@@ -44,7 +44,7 @@ package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringCon
             case .readOnlyServer: "the server is cut off from its quorum and read-only"
             case .sessionExpired: "the session expired"
             case .refused(let code): "\(code)"
-            case .malformedReply(let reason): "not ZooKeeper's reply: \(reason)"
+            case .malformedReply(let reason): "invalid ZooKeeper response: \(reason)"
             case .treeTooLarge(let limit): "the tree is larger than the limit of \(limit) znodes or its data too large"
             case .ended: "the session ended with an earlier failure; open a new one"
             }
@@ -206,7 +206,7 @@ extension ZooKeeperSession {
             return nil
         }
         guard let id = (try? JSON(parsing: node.data))?["id"]?.stringValue else {
-            throw self.failure(.malformedReply("\(path) holds no JSON object with an id"), "read \(path)")
+            throw self.failure(.malformedReply("\(path) does not contain a JSON object with an id"), "read \(path)")
         }
         return id
     }

@@ -46,10 +46,10 @@ package struct DNSQuery: Hashable, Sendable {
         var bytes: [UInt8] = []
         for label in labels {
             guard (1...63).contains(label.utf8.count) else {
-                throw Malformed(message: "'\(name)' is no name: each part between its dots has 1 to 63 characters")
+                throw Malformed(message: "'\(name)' is not a valid DNS name: each label must have 1 to 63 characters")
             }
             guard label.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
-                throw Malformed(message: "'\(name)' is no name as servers know it; write other letters as xn--…")
+                throw Malformed(message: "'\(name)' is not a valid DNS name; write non-ASCII names in Punycode (xn--…)")
             }
             bytes.append(UInt8(label.utf8.count))
             bytes += label.utf8
@@ -84,7 +84,7 @@ package struct DNSQuery: Hashable, Sendable {
         let id = try reader.number()
         let flags = try reader.number()
         guard id == self.id, flags & 0x8000 != 0 else {
-            throw Malformed(message: "what came is no answer to what was asked")
+            throw Malformed(message: "the response does not match the query")
         }
         let (questions, records) = (try reader.number(), try reader.number())
         let authorities = try reader.number()
@@ -92,19 +92,19 @@ package struct DNSQuery: Hashable, Sendable {
         let code = UInt8(flags & 0x0F)
         // A server that refuses may leave the question out.
         guard questions == 1 || questions == 0 && code != 0 else {
-            throw Malformed(message: "the answer repeats \(questions) questions instead of one")
+            throw Malformed(message: "the response has \(questions) questions instead of one")
         }
         if questions == 1 {
             let name = try reader.name()
             guard Self.isSame(name, self.name), try reader.number() == self.typeNumber, try reader.number() == 1 else {
-                throw Malformed(message: "the answer is to another question")
+                throw Malformed(message: "the response is for another query")
             }
         }
         guard code == 0 else {
             return Answer(code: code, addresses: [])
         }
         guard flags & 0x0200 == 0 else {
-            throw Malformed(message: "the answer was cut short")
+            throw Malformed(message: "the response is truncated")
         }
         var addresses: [String] = []
         var types: Set<UInt16> = []
@@ -161,7 +161,7 @@ package struct DNSQuery: Hashable, Sendable {
         let bytes: [UInt8]
         var position = 0
 
-        private static let short = Malformed(message: "the answer ends in the middle")
+        private static let short = Malformed(message: "the response is incomplete")
 
         mutating func bytes(_ count: Int) throws(Malformed) -> [UInt8] {
             guard self.bytes.count - self.position >= count else { throw Self.short }
@@ -196,7 +196,7 @@ package struct DNSQuery: Hashable, Sendable {
                     let next = place + 1 + Int(length)
                     guard next <= self.bytes.count else { throw Self.short }
                     name += self.bytes[place..<next]
-                    guard name.count <= 255 else { throw Malformed(message: "a name in the answer is too long") }
+                    guard name.count <= 255 else { throw Malformed(message: "a name in the response is too long") }
                     place = next
                     if length == 0 {
                         self.position = end ?? next
@@ -205,13 +205,13 @@ package struct DNSQuery: Hashable, Sendable {
                 case 3:
                     guard place + 1 < self.bytes.count else { throw Self.short }
                     let target = Int(length & 0x3F) << 8 | Int(self.bytes[place + 1])
-                    guard target < bound else { throw Malformed(message: "a name in the answer points forward") }
+                    guard target < bound else { throw Malformed(message: "a name in the response points forward") }
                     end = end ?? place + 2
                     (place, bound) = (target, target)
-                default: throw Malformed(message: "a name in the answer has a part of unknown form")
+                default: throw Malformed(message: "a name in the response has an unknown label type")
                 }
             }
-            throw Malformed(message: "a name in the answer has no end")
+            throw Malformed(message: "a name in the response is unterminated")
         }
     }
 }

@@ -45,7 +45,7 @@ package struct HTTPProbe: Hashable, Sendable {
         // The zone of an IPv6 address has a meaning only on this machine.
         let host = self.host ?? SocketProber.peer(String(self.address.prefix { $0 != "%" }), self.port)
         guard self.path.hasPrefix("/"), Self.isPrintable(self.path), Self.isPrintable(host) else {
-            return .failed(.notTried("the path must start with '/', and neither it nor the host may hold blanks"))
+            return .failed(.notTried("the path must start with '/', and the path and host must not contain spaces"))
         }
         let reply = await prober.exchange(
             SocketExchange(
@@ -75,7 +75,9 @@ package struct HTTPProbe: Hashable, Sendable {
             do throws(HTTPResponse.Malformed) {
                 return .answered(try HTTPResponse(parsing: reply.bytes))
             } catch {
-                return .malformed(reply.bytes.isEmpty ? "the server closed without an answer" : error.rawValue)
+                return .malformed(
+                    reply.bytes.isEmpty ? "the server closed the connection without a response" : error.rawValue
+                )
             }
         case .timedOut(.reply), .reset:
             // A server may ignore the wish to close, or close without reading everything. If the announced length is

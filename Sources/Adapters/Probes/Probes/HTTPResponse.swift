@@ -15,12 +15,12 @@ package struct HTTPResponse: Hashable, Sendable {
 
     /// Why bytes are not a whole HTTP response.
     package enum Malformed: String, Error, Hashable, Sendable {
-        case notHTTP = "the answer does not start with an HTTP status line"
-        case headersUnfinished = "the headers do not end"
-        case tooManyHeaders = "there are more headers than 200, or more than 64 KiB of them"
+        case notHTTP = "the response does not start with an HTTP status line"
+        case headersUnfinished = "the headers are incomplete"
+        case tooManyHeaders = "the response has more than 200 headers, or more than 64 KiB of headers"
         case badHeader = "a header line has no colon"
         case bodyCutShort = "the body is shorter than announced"
-        case badChunk = "the chunks of the body do not fit together"
+        case badChunk = "the chunked encoding of the body is invalid"
     }
 
     private static let headerCountLimit = 200

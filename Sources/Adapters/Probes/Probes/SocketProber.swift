@@ -135,14 +135,14 @@ package final class SocketProber: Sendable {
         if exchange.port == 0 { return .notTried("port 0 is not a port; give the port of the service") }
         // A zero byte would end the name early in C, and another host would be asked.
         if exchange.address.isEmpty || exchange.address.utf8.contains(0) {
-            return .notTried("the address is empty or holds a zero byte; give a host name or a numeric address")
+            return .notTried("the address is empty or contains a NUL byte; give a host name or an IP address")
         }
         return nil
     }
 
     private func text(of refusal: DriverInbox.Refusal) -> String {
         switch refusal {
-        case .full: "\(self.limits.outstanding) probes are already under way or in line; probe less often"
+        case .full: "\(self.limits.outstanding) probes are already running or queued; probe less often"
         case .shutDown: "the prober is shut down"
         }
     }

@@ -37,7 +37,7 @@ final class PrivateKeyCache: Sendable {
         let file = OwnedDescriptor(number: unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY))
         guard file.number >= 0 else {
             let reason = unsafe String(cString: strerror(errno))
-            let cure = "name the right one as 'identity_file', or make it with 'ssh-keygen'"
+            let cure = "check 'identity_file', or create the key with 'ssh-keygen'"
             throw Self.unreadable(path, host, "cannot be opened: \(reason); \(cure)")
         }
         var imprint = try self.inspect(file, path, host)
@@ -67,7 +67,7 @@ final class PrivateKeyCache: Sendable {
         // Like ssh itself, with one addition: a key that everybody can read is refused whoever owns it.
         let isExposed = status.st_uid == geteuid() ? status.st_mode & 0o077 != 0 : status.st_mode & 0o007 != 0
         guard !isExposed else {
-            throw Self.unreadable(path, host, "may be read by others; run 'chmod 600 \(path)'")
+            throw Self.unreadable(path, host, "is readable by other users; run 'chmod 600 \(path)'")
         }
         return FileStamp(
             device: UInt(status.st_dev),
@@ -108,12 +108,12 @@ final class PrivateKeyCache: Sendable {
             length += count
         }
         guard length <= Self.byteLimit else {
-            throw Self.unreadable(path, host, "has more than \(Self.byteLimit) bytes, which no key has")
+            throw Self.unreadable(path, host, "is larger than \(Self.byteLimit) bytes, so it is not a key")
         }
         guard let key = PrivateKey(text, passphrase) else {
             let hint =
                 passphrase == nil
-                ? "if it has a passphrase, configure it" : "check that the passphrase is the right one"
+                ? "if it has a passphrase, configure it" : "check the passphrase"
             throw Self.unreadable(path, host, "is not a private key in OpenSSH or PEM format; \(hint)")
         }
         guard let certificate, let certified = PrivateKey(text, passphrase), certified.attach(certificate) else {

@@ -33,7 +33,7 @@ struct SSHAgent: Sendable {
         let answer = try self.ask([Message.requestIdentities])
         var reader = WireReader(answer)
         guard reader.byte() == Message.identities, let count = reader.number() else {
-            throw Failure(message: "the agent would not say which keys it has; it may be locked")
+            throw Failure(message: "the agent did not list its keys; it may be locked")
         }
         var hasKey = false
         var certificates: [SSHCertificate] = []
@@ -52,7 +52,7 @@ struct SSHAgent: Sendable {
         let socket = OwnedDescriptor(
             number: socket(AF_UNIX, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         )
-        guard socket.number >= 0 else { throw Failure(message: "there is no socket left") }
+        guard socket.number >= 0 else { throw Failure(message: "cannot create a socket") }
         try self.connect(socket)
         var limit = timeval(tv_sec: Self.patience, tv_usec: 0)
         unsafe setsockopt(socket.number, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
@@ -68,11 +68,11 @@ struct SSHAgent: Sendable {
                     CInt(MSG_NOSIGNAL)
                 )
             }
-            guard count > 0 else { throw Failure(message: "the agent hung up") }
+            guard count > 0 else { throw Failure(message: "the agent closed the connection") }
             sent += count
         }
         let length = try Self.read(socket, count: 4).reduce(0) { $0 << 8 | Int($1) }
-        guard length > 0, length <= Self.messageLimit else { throw Failure(message: "the agent's answer is no answer") }
+        guard length > 0, length <= Self.messageLimit else { throw Failure(message: "the agent's response is invalid") }
         return try Self.read(socket, count: length)
     }
 
@@ -92,7 +92,7 @@ struct SSHAgent: Sendable {
             }
         }
         guard status == 0 else {
-            throw Failure(message: "nobody answers there: \(unsafe String(cString: strerror(errno)))")
+            throw Failure(message: "cannot connect: \(unsafe String(cString: strerror(errno)))")
         }
     }
 
@@ -104,7 +104,9 @@ struct SSHAgent: Sendable {
                 unsafe recv(socket.number, buffer.baseAddress.map { unsafe $0 + done }, count - done, 0)
             }
             guard got > 0 else {
-                throw Failure(message: got == 0 ? "the agent hung up" : "the agent did not answer in time")
+                throw Failure(
+                    message: got == 0 ? "the agent closed the connection" : "the agent did not respond in time"
+                )
             }
             done += got
         }

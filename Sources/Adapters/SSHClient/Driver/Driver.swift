@@ -123,8 +123,8 @@ final class Driver {
             SSHError(
                 .cancelled,
                 command.mayHaveStarted
-                    ? "the command on \(label) was given up; it may still be running there"
-                    : "the command for \(label) was given up before it was sent"
+                    ? "the command on \(label) was abandoned; it may still be running there"
+                    : "the command for \(label) was abandoned before it was sent"
             )
         )
         session?.release(command)

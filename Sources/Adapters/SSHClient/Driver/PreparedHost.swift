@@ -70,7 +70,7 @@ final class BlockingWorkPool: Sendable {
             self.mailbox.post(.signed(session, answer))
         }
         if !BackgroundThread.start(name: "ssh.agent", work) {
-            self.mailbox.post(.signed(session, .failure(SSHAgent.Failure(message: "there is no thread left"))))
+            self.mailbox.post(.signed(session, .failure(SSHAgent.Failure(message: "cannot start a thread"))))
         }
     }
 

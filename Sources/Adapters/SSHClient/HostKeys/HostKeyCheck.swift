@@ -23,7 +23,7 @@ enum HostKeyCheck {
                 .revokedHostKey,
                 """
                 \(host.label) presented \(presented.type) \(presented.fingerprint), which '\(host.knownHosts ?? "")' marks as \
-                revoked; whoever has that key must not be believed, so give the host a new one
+                revoked; give the host a new key
                 """
             )
         }
@@ -35,15 +35,15 @@ enum HostKeyCheck {
                 .hostKeyTypeNotPinned,
                 """
                 \(host.label) has no host key of a pinned type: pinned \(pinned), presented \(shown); \
-                compare with the host's console, then pin the line of its /etc/ssh/ssh_host_*_key.pub
+                verify the key on the host's console, then pin the line from its /etc/ssh/ssh_host_*_key.pub
                 """
             )
         }
         return SSHError(
             .changedHostKey,
             """
-            \(host.label) presented another host key than the pinned one: pinned \(pinned), presented \(shown); \
-            somebody may be in between; if the host was reinstalled, compare with its console and pin the new key
+            \(host.label) presented a host key that differs from the pinned one: pinned \(pinned), presented \(shown); \
+            this may be a man-in-the-middle attack; if the host was reinstalled, verify the new key on its console and pin it
             """
         )
     }
@@ -63,7 +63,7 @@ extension SSHPublicKey {
         guard unsafe ssh_pki_import_pubkey_base64(Base64.text(self.blob), type, &key) == SSH_OK,
             unsafe ssh_get_publickey_hash(key, SSH_PUBLICKEY_HASH_SHA256, &hash, &length) == 0,
             let text = unsafe ssh_get_fingerprint_hash(SSH_PUBLICKEY_HASH_SHA256, hash, length)
-        else { return "(a damaged key)" }
+        else { return "(a corrupt key)" }
         defer { unsafe ssh_string_free_char(text) }
         return unsafe String(cString: text)
     }

@@ -113,12 +113,13 @@ struct KnownHosts: Sendable {
             switch first {
             case "@revoked": marker = .revoked
             case "@cert-authority": marker = .authority
-            default: throw FormatError(line: number, message: "'\(SSHHost.printable(String(first)))' is no marker")
+            default:
+                throw FormatError(line: number, message: "'\(SSHHost.printable(String(first)))' is not a valid marker")
             }
             words = words.dropFirst()
         }
         guard let hosts = words.first, words.count >= 3 else {
-            throw FormatError(line: number, message: "it is not host, type and key; it may be cut off")
+            throw FormatError(line: number, message: "expected a host, a key type and a key; the line may be truncated")
         }
         let key = words.dropFirst().prefix(2).joined(separator: " ")
         // A comment may have been left hanging on the key by the last split.
@@ -135,7 +136,7 @@ struct KnownHosts: Sendable {
         guard parts.count == 4, parts[1] == "1", let salt = Base64.canonicalBytes(parts[2], limit: 64),
             let hash = Base64.canonicalBytes(parts[3], limit: 64), hash.count == 20
         else {
-            throw FormatError(line: number, message: "its hashed name is damaged")
+            throw FormatError(line: number, message: "its hashed host name is invalid")
         }
         return .hashed(salt: salt, hash: hash)
     }

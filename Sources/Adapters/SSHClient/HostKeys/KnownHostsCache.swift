@@ -31,7 +31,7 @@ final class KnownHostsCache: Sendable {
         do {
             found = try file.pins(for: host.address, port: host.port)
         } catch {
-            throw Self.unusable(path, host, "cannot be understood in line \(error.line): \(error.message)")
+            throw Self.unusable(path, host, "is invalid on line \(error.line): \(error.message)")
         }
         pins.accepted += found.accepted
         pins.revoked = found.revoked
@@ -40,7 +40,8 @@ final class KnownHostsCache: Sendable {
         let wanted = host.port == 22 ? host.address : "[\(host.address)]:\(host.port)"
         throw SSHError(
             .unknownHostKey,
-            "no key is known for \(host.label): '\(path)' has no line for '\(wanted)'; add one that was checked at its console"
+            "no host key is known for \(host.label): '\(path)' has no line for '\(wanted)'; verify the key "
+                + "on the host's console and add it"
         )
     }
 
@@ -54,7 +55,7 @@ final class KnownHostsCache: Sendable {
             throw Self.unusable(path, host, "is not a file")
         }
         guard status.st_mode & 0o002 == 0 else {
-            throw Self.unusable(path, host, "may be changed by everybody; run 'chmod o-w \(path)'")
+            throw Self.unusable(path, host, "is writable by all users; run 'chmod o-w \(path)'")
         }
         let imprint = FileStamp(
             device: UInt(status.st_dev),
@@ -71,7 +72,7 @@ final class KnownHostsCache: Sendable {
         do {
             file = try KnownHosts(text)
         } catch {
-            throw Self.unusable(path, host, "cannot be understood in line \(error.line): \(error.message)")
+            throw Self.unusable(path, host, "is invalid on line \(error.line): \(error.message)")
         }
         self.files.withLock { files in
             if files.count >= Self.fileLimit {

@@ -39,22 +39,22 @@ package struct SSHPublicKey: Hashable, Sendable, CustomStringConvertible {
         }
         try self.init(blob: blob)
         guard self.type == words[0] else {
-            throw FormatError(message: "the host key is announced as \(words[0]), but its bytes say \(self.type)")
+            throw FormatError(message: "the host key is labelled \(words[0]), but its content is \(self.type)")
         }
     }
 
     /// Reads the key's bytes, which begin with its type.
     init(blob: [UInt8]) throws(FormatError) {
         guard blob.count > 4, blob.count <= Self.byteLimit else {
-            throw FormatError(message: "a host key of \(blob.count) bytes cannot be right")
+            throw FormatError(message: "a host key cannot have \(blob.count) bytes")
         }
         let length = blob[..<4].reduce(0) { $0 << 8 | Int($1) }
         guard length > 0, length < blob.count - 4 else {
-            throw FormatError(message: "the host key's bytes are damaged: they do not begin with its type")
+            throw FormatError(message: "the host key is corrupt: it does not begin with its type")
         }
         let type = String(decoding: blob[4..<(4 + length)], as: UTF8.self)
         guard Self.acceptedTypes.contains(type) else {
-            throw FormatError(message: "'\(SSHHost.printable(type))' is not a host key type that is accepted")
+            throw FormatError(message: "'\(SSHHost.printable(type))' is not an accepted host key type")
         }
         self.type = type
         self.blob = blob

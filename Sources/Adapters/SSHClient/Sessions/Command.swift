@@ -189,12 +189,12 @@ final class Command: Sleeper {
         let limit = (self.request.deadline - self.request.submittedAt).inSeconds
         let what =
             switch phase {
-            case .queue: "waited \(limit) for a free connection to \(label); other commands hold them all"
+            case .queue: "waited \(limit) for a free connection to \(label); all are in use by other commands"
             case .resolve: "the name of \(label) did not resolve within \(limit); check DNS"
-            case .connect: "\(label) did not answer within \(limit); check that it is up and the port reachable"
-            case .handshake: "\(label) accepted the connection but did not finish its greeting within \(limit)"
-            case .authenticate: "\(label) did not say within \(limit) whether our key is good"
-            case .open: "\(label) is connected but gave the command no channel within \(limit); its sshd hangs"
+            case .connect: "\(label) did not respond within \(limit); check that it is up and the port is reachable"
+            case .handshake: "\(label) accepted the connection but did not finish the SSH handshake within \(limit)"
+            case .authenticate: "\(label) did not complete authentication within \(limit)"
+            case .open: "\(label) is connected but did not open a channel within \(limit); its sshd may be hanging"
             case .command: "the command on \(label) did not end within \(limit); it may still be running there"
             }
         self.fail(SSHError(.timedOut(phase), what))

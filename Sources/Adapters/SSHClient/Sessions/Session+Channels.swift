@@ -101,7 +101,8 @@ extension Session {
             command.fail(
                 SSHError(
                     .channelRefused,
-                    "\(self.host.label) does not run commands for user '\(self.host.user)'; check its sshd configuration"
+                    "\(self.host.label) refused to run a command for user '\(self.host.user)'; check its "
+                        + "sshd configuration"
                 )
             )
             channel.command = nil
@@ -135,7 +136,7 @@ extension Session {
             command.fail(
                 SSHError(
                     .connectionLost,
-                    "\(self.host.label) closed the command's channel without saying how the command ended"
+                    "\(self.host.label) closed the command's channel without an exit status"
                 )
             )
         }
@@ -158,7 +159,8 @@ extension Session {
             command.fail(
                 SSHError(
                     .channelRefused,
-                    "\(self.host.label) opens no channel for commands; check MaxSessions in its sshd configuration"
+                    "\(self.host.label) refused to open a channel for the command; check MaxSessions in its "
+                        + "sshd configuration"
                 )
             )
             return
@@ -214,7 +216,7 @@ extension Session {
             let doubt = command.mayHaveStarted ? "the command may have run or still be running" : "nothing was sent"
             let how =
                 self.isSilent
-                ? "\(self.host.label) was silent for \(self.driver.configuration.deadPeerAfter.inSeconds) and is given up"
+                ? "\(self.host.label) did not respond for \(self.driver.configuration.deadPeerAfter.inSeconds), so the connection was closed"
                 : "the connection to \(self.host.label) was lost"
             command.fail(SSHError(.connectionLost, "\(how); \(doubt)"))
         }

@@ -65,7 +65,7 @@ extension Session {
             return
         }
         guard let connection = Connection.make(over: socket, to: self.host, pins) else {
-            self.end(Failure("libssh would not begin a session with \(self.host.label)", .handshakeFailed))
+            self.end(Failure("libssh could not start a session with \(self.host.label)", .handshakeFailed))
             return
         }
         self.connection = connection

@@ -27,7 +27,7 @@ extension Session {
         case nil, ETIMEDOUT:
             return self.timedOut(in: .connect)
         case ECONNREFUSED:
-            return Failure("\(label) refused the connection; check that sshd runs there", .connectionRefused)
+            return Failure("\(label) refused the connection; check that sshd is running there", .connectionRefused)
         case EMFILE, ENFILE:
             // Places come free as other commands end.
             return Failure(
@@ -50,7 +50,8 @@ extension Session {
             )
         }
         return Failure(
-            "\(label) ended the connection before a session was made (\(reason)); check its sshd log, and MaxStartups",
+            "\(label) closed the connection during the SSH handshake (\(reason)); check its sshd log and "
+                + "MaxStartups",
             .handshakeFailed,
             isWorthRepeating: true
         )
@@ -72,7 +73,7 @@ extension Session {
         return Failure(
             """
             \(host.label) refused user '\(host.user)' with \(key) (\(reason)); \
-            check that its public half is in the user's authorized_keys there
+            check that the public key is in the user's authorized_keys there
             """,
             .authenticationRefused
         )
@@ -83,10 +84,10 @@ extension Session {
         let limit = self.pool.host.connectTimeout.inSeconds
         let message =
             switch phase {
-            case .handshake: "\(label) accepted the connection but did not finish its greeting within \(limit)"
-            case .authenticate: "\(label) did not say within \(limit) whether our key is good"
+            case .handshake: "\(label) accepted the connection but did not finish the SSH handshake within \(limit)"
+            case .authenticate: "\(label) did not complete authentication within \(limit)"
             case .queue, .resolve, .connect, .open, .command:
-                "\(label) did not answer within \(limit); check that it is up and the port reachable"
+                "\(label) did not respond within \(limit); check that it is up and the port is reachable"
             }
         return Failure(message, .timedOut(phase))
     }

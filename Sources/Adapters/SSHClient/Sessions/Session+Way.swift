@@ -20,7 +20,7 @@ extension Session {
         self.tunnel = nil
         self.end(
             Failure(
-                "\(self.host.label) is reached through \(outer.label), and that failed: \(error.message)",
+                "cannot reach \(self.host.label) through the jump host \(outer.label): \(error.message)",
                 error.code
             )
         )
@@ -56,7 +56,7 @@ extension Session {
                     SSHError(
                         .unreachable,
                         """
-                        it does not open the way (\(reason)); check that the host answers there, and \
+                        it cannot open a tunnel (\(reason)); check that it can reach the host, and check \
                         AllowTcpForwarding and PermitOpen in the jump host's sshd configuration
                         """
                     )
@@ -70,7 +70,7 @@ extension Session {
             if channel.isClosedByPeer {
                 channel.tunnel = nil
                 channel.state = .closing
-                tunnel.lost("\(self.host.label) closed the way to \(tunnel.address)")
+                tunnel.lost("\(self.host.label) closed the tunnel to \(tunnel.address)")
             }
         case .closing, .freed:
             return

@@ -134,7 +134,7 @@ struct Ensemble: Hashable, Sendable {
             self.members[index].role = .looking
             self.members[index].triedTerm = nil
         }
-        notes.append("the ensemble has no leader any more")
+        notes.append("the ensemble has lost its leader")
     }
 
     private mutating func planElection() -> [Plan] {
@@ -217,7 +217,7 @@ struct Ensemble: Hashable, Sendable {
 
     // MARK: Loss
 
-    static let loss = "the znodes of the ensemble are gone: no member holds them any more"
+    static let loss = "the ensemble's znodes are lost: no member has them any more"
 
     /// Whether a member has what the ensemble held in the beginning.
     var holdsItsZnodes: Bool {
@@ -229,7 +229,7 @@ struct Ensemble: Hashable, Sendable {
         let holders = self.members.filter { $0.tree?.history == Tree.original }.map(\.name.text)
         if !holders.isEmpty {
             harms.append(
-                "\(self.members[winner].name) begins an empty history and serves it, while "
+                "\(self.members[winner].name) starts serving an empty history, while "
                     + "\(holders.joined(separator: ", ")) still holds \(self.znodes) znodes"
             )
         }
@@ -247,15 +247,15 @@ struct Ensemble: Hashable, Sendable {
         if tree.history != own.history {
             let lost = self.znodes
             harms.append(
-                "\(name) is cut back to the empty history of \(self.members[leader].name): \(lost) znodes gone"
+                "\(name) is truncated to the empty history of \(self.members[leader].name): \(lost) znodes lost"
             )
             if !self.holdsItsZnodes {
                 harms.append(Self.loss)
             }
         } else if tree.content < own.content {
             harms.append(
-                "\(name) is cut back to the older data of \(self.members[leader].name): "
-                    + "\(own.content - tree.content) transactions gone"
+                "\(name) is truncated to the older data of \(self.members[leader].name): "
+                    + "\(own.content - tree.content) transactions lost"
             )
         }
     }

@@ -49,13 +49,13 @@ extension SimulatedCluster {
         } else {
             self.group.brokers[index].process.enter(.up)
             self.group.brokers[index].offlinePlacement = broker.isDiskFull ? broker.offlinePlacement : nil
-            self.note("\(broker.name) takes connections: \(self.replicationText)")
+            self.note("\(broker.name) accepts connections: \(self.replicationText)")
         }
     }
 
     private mutating func giveUp(_ index: Int, because reason: String) {
         self.group.brokers[index].process.enter(.down)
-        self.note("\(self.group.brokers[index].name) gives up: \(reason)")
+        self.note("\(self.group.brokers[index].name) exits: \(reason)")
     }
 
     /// A broker that is killed cannot close its ZooKeeper session, so it stays registered until the session expires.

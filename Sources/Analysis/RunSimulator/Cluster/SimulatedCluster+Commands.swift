@@ -77,7 +77,7 @@ extension SimulatedCluster {
         guard !(answer?.isSilent ?? false) else {
             let matters = act.effectClass.changesTheWorld && act.repeating != .safe
             let ending: CommandReport.Ending =
-                matters ? .inDoubt(reason: "no answer came from \(request.url)") : .timedOut
+                matters ? .inDoubt(reason: "no response from \(request.url)") : .timedOut
             return CommandBehavior(length: act.timeout, report: CommandReport(ending), happens: false)
         }
         var status = request.expected.first?.lowerBound ?? 200
@@ -126,7 +126,7 @@ extension SimulatedCluster {
             return nil
         }
         let (name, count) = (self.group.brokers[index].name, self.group.partitionsInSync(on: index))
-        return count == 0 ? nil : "writes to \(count.counted("partition")) fail: \(name) is taken down while \(missing)"
+        return count == 0 ? nil : "writes to \(count.counted("partition")) fail: \(name) is stopped while \(missing)"
     }
 
     private mutating func stopLength(of place: Place, isBeside: Bool) -> Milliseconds {
@@ -160,13 +160,13 @@ extension SimulatedCluster {
                 let hadLog = !self.controllers.hasLostLog
                 self.wipe(place)
                 if hadLog, self.controllers.hasLostLog {
-                    self.record([], ["no copy is left of the controllers' log"])
+                    self.record([], ["the last copy of the controllers' log is lost"])
                 }
                 if hadZnodes, !self.ensemble.holdsItsZnodes {
                     self.record([], [Ensemble.loss])
                 }
                 if self.group.lost > lost {
-                    self.record([], ["no copy is left of \(self.group.lost) partitions"])
+                    self.record([], ["the last copy of \(self.group.lost) partitions is lost"])
                 }
             }
         }

@@ -34,7 +34,7 @@ extension SimulatedCluster {
     private mutating func freeDisk(of index: Int) {
         if self.group.brokers[index].isDiskFull {
             self.group.brokers[index].isDiskFull = false
-            self.note("the disk of \(self.group.brokers[index].name) has room again")
+            self.note("the disk of \(self.group.brokers[index].name) has free space again")
         }
     }
 
@@ -71,8 +71,8 @@ extension SimulatedCluster {
         let full = self.group.brokers.filter(\.isDiskFull).map(\.name)
         if !self.retention.hasDeleted, self.isRetentionFutile {
             let harm =
-                "records were deleted for nothing: retention frees no space on \(full.enumeration), "
-                + "because it does not run on a dead broker or in an offline log directory"
+                "records were deleted needlessly: retention frees no space on \(full.enumeration), because "
+                + "it does not run on a stopped broker or in an offline log directory"
             self.record([], [harm])
         }
         self.retention.hasDeleted = true

@@ -96,7 +96,7 @@ extension SimulatedCluster {
             return facts
         }
         guard !member.process.isFrozen else {
-            facts["problem"] = .string("the client port took the connection and said nothing")
+            facts["problem"] = .string("the client port accepted the connection but did not respond")
             return facts
         }
         guard member.process.phase == .up else {

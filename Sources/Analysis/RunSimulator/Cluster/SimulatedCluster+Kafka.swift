@@ -78,7 +78,7 @@ extension SimulatedCluster {
         }
         let missingQuorum = self.missingQuorum
         guard broker.isListed || missingQuorum != nil else {
-            return Self.answered("the cluster does not count it as alive").merging(["serving": .bool(false)]) { $1 }
+            return Self.answered("the cluster does not list it as alive").merging(["serving": .bool(false)]) { $1 }
         }
         guard broker.isListed, self.isConfirmed(broker) else {
             return Self.answered("no other broker confirms its view of the cluster")
@@ -188,7 +188,8 @@ extension SimulatedCluster {
         self.group.brokers[index].blockedThreads += 1
         if !self.group.brokers[index].isResponsive {
             let harm =
-                "\(node) takes no writes: probes have blocked all \(BrokerGroup.handlerThreads) of its request handler threads"
+                "\(node) accepts no writes: probes have blocked all \(BrokerGroup.handlerThreads) of its "
+                + "request handler threads"
             self.record([], [harm])
         }
     }

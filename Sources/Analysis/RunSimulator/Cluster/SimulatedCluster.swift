@@ -112,7 +112,7 @@ package struct SimulatedCluster: Sendable {
         case .memberStarted(let index, let life):
             if self.ensemble.members[index].process.life == life {
                 self.ensemble.members[index].process.enter(.up)
-                self.note("\(self.ensemble.members[index].name) runs")
+                self.note("\(self.ensemble.members[index].name) is running")
             }
         case .brokerStarted(let index, let life):
             if self.group.brokers[index].process.life == life {

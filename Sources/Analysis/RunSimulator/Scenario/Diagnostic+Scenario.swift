@@ -11,7 +11,7 @@ extension Diagnostic {
         Self(
             code: Code(600),
             severity: .error,
-            message: "\(what) needs \(needed), and this is \(node.kindName)",
+            message: "\(what) needs \(needed), but this is \(node.kindName)",
             span: node.span
         )
     }
@@ -21,9 +21,9 @@ extension Diagnostic {
         Self(
             code: Code(601),
             severity: .error,
-            message: "\(what) has no key '\(key)'",
+            message: "unknown key '\(key)' in \(what)",
             span: span,
-            help: "it knows \(Set(known).sorted().map { "'\($0)'" }.joined(separator: ", "))",
+            help: "valid keys: \(Set(known).sorted().map { "'\($0)'" }.joined(separator: ", "))",
             slip: DidYouMean.slip(for: key, among: known)
         )
     }
@@ -36,9 +36,9 @@ extension Diagnostic {
         Self(
             code: Code(603),
             severity: .error,
-            message: "'\(word)' is no value of '\(key)'",
+            message: "'\(word)' is not a valid value for '\(key)'",
             span: span,
-            help: "it is one of \(known.joined(separator: ", "))",
+            help: "use one of \(known.joined(separator: ", "))",
             slip: DidYouMean.slip(for: word, among: known)
         )
     }
@@ -48,7 +48,7 @@ extension Diagnostic {
         return Self(
             code: Code(604),
             severity: .error,
-            message: isNumber ? "'\(text)' has no unit" : "'\(text)' is no duration",
+            message: isNumber ? "'\(text)' has no unit" : "'\(text)' is not a valid duration",
             span: span,
             help: isNumber ? "write \(text)s, \(text)m or \(text)h" : "write 500ms, 30s, 5m, 2h, 1d or 1m30s"
         )
@@ -65,7 +65,7 @@ extension Diagnostic {
             severity: .error,
             message: "'\(key)' cannot be \(value)",
             span: span,
-            help: "it is \(range.lowerBound) to \(range.upperBound)"
+            help: "use a value from \(range.lowerBound) to \(range.upperBound)"
         )
     }
 
@@ -78,7 +78,7 @@ extension Diagnostic {
         Self(
             code: Code(606),
             severity: .error,
-            message: "'\(key)' takes at least \(least) and at most \(most), which no length does",
+            message: "the minimum of '\(key)' (\(least)) is greater than its maximum (\(most))",
             span: span,
             help: "exchange 'min' and 'max'"
         )
@@ -90,7 +90,7 @@ extension Diagnostic {
             severity: .error,
             message: "the scenario's cluster has no node '\(name)'",
             span: span,
-            help: "it has \(known.joined(separator: ", "))",
+            help: "available: \(known.joined(separator: ", "))",
             slip: DidYouMean.slip(for: name, among: known)
         )
     }
@@ -99,15 +99,15 @@ extension Diagnostic {
         Self(
             code: Code(608),
             severity: .error,
-            message: "node '\(name)' stands for two servers",
+            message: "two servers are named '\(name)'",
             span: span,
-            help: "in a rehearsal each server has a node of its own; give one of them another name"
+            help: "each simulated server needs its own node; rename one of them"
         )
     }
 
     static func scenarioFault(
         _ found: [String],
-        in place: String = "the timeline's entry",
+        in place: String = "the timeline entry",
         at span: SourceSpan,
         known: [String]
     ) -> Self {
@@ -115,11 +115,11 @@ extension Diagnostic {
             code: Code(609),
             severity: .error,
             message: found.isEmpty
-                ? "\(place) does not say what happens"
-                : "\(place) says both '\(found[0])' and '\(found[1])'",
+                ? "\(place) has no event"
+                : "\(place) has both '\(found[0])' and '\(found[1])'",
             span: span,
             help: found.isEmpty
-                ? "write one of \(known.joined(separator: ", "))" : "make two entries of it"
+                ? "write one of \(known.joined(separator: ", "))" : "split it into two entries"
         )
     }
 
@@ -127,7 +127,7 @@ extension Diagnostic {
         Self(
             code: Code(614),
             severity: .error,
-            message: "the scenario's cluster has no node",
+            message: "the scenario's cluster has no nodes",
             span: span,
             help: "write zookeeper: 3, or brokers: 6, or both"
         )
@@ -137,7 +137,7 @@ extension Diagnostic {
         Self(
             code: Code(700),
             severity: .error,
-            message: "the world contradicts itself: \(what)",
+            message: "the scenario contradicts itself: \(what)",
             span: span,
             help: help
         )
@@ -147,9 +147,9 @@ extension Diagnostic {
         Self(
             code: Code(701),
             severity: .warning,
-            message: "this would happen at \(moment), and the rehearsal is given up at \(until)",
+            message: "this would happen at \(moment), but the simulation stops at \(until)",
             span: span,
-            help: "let it happen sooner, or raise 'until'"
+            help: "use an earlier time, or raise 'until'"
         )
     }
 
@@ -157,9 +157,9 @@ extension Diagnostic {
         Self(
             code: Code(702),
             severity: .warning,
-            message: "'start' says when the run starts, so the watch starts nothing",
+            message: "'watch' has no effect, because 'start' sets when the run starts",
             span: span,
-            help: "leave 'start' out, so that a trigger starts the run within the guard rails, or leave 'watch' out"
+            help: "remove 'start' to let a trigger start the run under the guard rails, or remove 'watch'"
         )
     }
 
@@ -172,9 +172,9 @@ extension Diagnostic {
         Self(
             code: Code(703),
             severity: .error,
-            message: "'\(before.name)' of '\(key)' is \(before.length), and '\(after.name)' is less: \(after.length)",
+            message: "in '\(key)', '\(after.name)' (\(after.length)) is less than '\(before.name)' (\(before.length))",
             span: span,
-            help: "let 'min', 'p50', 'p95' and 'max' rise in this order"
+            help: "'min', 'p50', 'p95' and 'max' must increase in this order"
         )
     }
 
@@ -183,12 +183,12 @@ extension Diagnostic {
             code: Code(617),
             severity: .error,
             message: found.isEmpty
-                ? "the answer does not say which question it is given to"
-                : "the answer is given to both '\(found[0])' and '\(found[1])'",
+                ? "the answer does not name a probe"
+                : "the answer names both '\(found[0])' and '\(found[1])'",
             span: span,
             help: found.isEmpty
                 ? "write ssh: PROGRAM, http: /PATH, prometheus: QUERY, kafka: { lag_seconds: 90 } or another kind of probe"
-                : "make two entries of it"
+                : "split it into two entries"
         )
     }
 
@@ -205,8 +205,8 @@ extension Diagnostic {
             severity: .error,
             message: "the run of '\(runbook)' has not ended after \(limit)",
             span: span,
-            notes: waitsFor.map { Note(message: "it waits for \($0)") },
-            help: "let the scenario bring what the run waits for, or raise its 'until'"
+            notes: waitsFor.map { Note(message: "it is waiting for \($0)") },
+            help: "add what the run is waiting for to the scenario, or raise 'until'"
         )
     }
 
@@ -249,20 +249,20 @@ extension Diagnostic {
         Self(
             code: Code(615),
             severity: .error,
-            message: "the rehearsal of '\(runbook)' was given up after \(time): too much happens in too little time",
+            message: "the simulation of '\(runbook)' was stopped after \(time): too many events",
             span: span,
-            notes: waitsFor.map { Note(message: "it waits for \($0)") },
+            notes: waitsFor.map { Note(message: "it is waiting for \($0)") },
             help: "look for a wait with a very short 'every', or shorten the scenario's 'until'"
         )
     }
 
     static func answerToNothing(_ question: String, _ runbook: String, at span: SourceSpan, asked: [String]) -> Self {
-        let none = "its probes ask nothing that a scenario could answer"
-        let help = asked.isEmpty ? none : "it asks \(asked.joined(separator: ", "))"
+        let none = "the runbook has no probe that a scenario can answer"
+        let help = asked.isEmpty ? none : "the runbook's probes: \(asked.joined(separator: ", "))"
         return Self(
             code: Code(618),
             severity: .warning,
-            message: "no step of '\(runbook)' asks what '\(question)' answers",
+            message: "the answer '\(question)' matches no probe of '\(runbook)'",
             span: span,
             help: help,
             slip: DidYouMean.slip(for: question, among: asked)
@@ -273,9 +273,9 @@ extension Diagnostic {
         Self(
             code: Code(630),
             severity: .warning,
-            message: "runbook '\(runbook)' has no step '\(step)' whose commands could go wrong",
+            message: "runbook '\(runbook)' has no step '\(step)' that sends a command",
             span: span,
-            help: DidYouMean.help(for: step, among: known) ?? "it has \(known.joined(separator: ", "))"
+            help: DidYouMean.help(for: step, among: known) ?? "available: \(known.joined(separator: ", "))"
         )
     }
 
@@ -291,7 +291,7 @@ extension Diagnostic {
             severity: .warning,
             message: "selection '\(selection)' of '\(runbook)' has no node in this scenario",
             span: span,
-            help: "a step with that target is refused; add nodes of its role to 'cluster'"
+            help: "a step with these targets is refused; add nodes with its role to 'cluster'"
         )
     }
 }

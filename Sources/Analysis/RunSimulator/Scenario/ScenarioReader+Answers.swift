@@ -73,7 +73,7 @@ extension ScenarioReader {
         // Nobody is not everybody, and what could not be read has been reported.
         if targets?.isEmpty == true, !self.mistakes.diagnostics.hasErrors {
             self.mistakes.report(
-                .scenarioMissing("on", in: "the answer", at: node.span, help: "name a node, or leave it out")
+                .scenarioMissing("on", in: "the answer", at: node.span, help: "name a node, or remove the key")
             )
         }
         var answer = Scenario.Answer(

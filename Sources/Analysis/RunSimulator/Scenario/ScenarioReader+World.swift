@@ -23,9 +23,9 @@ extension ScenarioReader {
         if !cluster.members.isEmpty, cluster.members.allSatisfy({ !$0.isVoter }) {
             self.mistakes.report(
                 .scenarioContradiction(
-                    "every ZooKeeper member is an observer, and nobody votes",
+                    "every ZooKeeper member is an observer, so there are no voters",
                     at: members.key.span,
-                    help: "leave 'observer: true' out at three members"
+                    help: "remove 'observer: true' from at least three members"
                 )
             )
         }
@@ -34,9 +34,9 @@ extension ScenarioReader {
                 if let said = pair.value.pair(key) {
                     self.mistakes.report(
                         .scenarioContradiction(
-                            "the data of '\(member.name)' is lost, and '\(key)' says how far it goes",
+                            "'\(member.name)' has lost its data, so it cannot have '\(key)'",
                             at: said.key.span,
-                            help: "leave '\(key)' out, or write data: stale"
+                            help: "remove '\(key)', or write data: stale"
                         )
                     )
                 }
@@ -61,9 +61,10 @@ extension ScenarioReader {
                 for name in fault.nodes where other.nodes.contains(name) {
                     self.mistakes.report(
                         .scenarioContradiction(
-                            "at \(fault.at) '\(name)' meets both '\(other.kind.rawValue)' and '\(fault.kind.rawValue)'",
+                            "'\(other.kind.rawValue)' and '\(fault.kind.rawValue)' both happen to '\(name)' "
+                                + "at \(fault.at)",
                             at: element.span,
-                            help: "say which comes first: give one of them another moment"
+                            help: "give one of them another time, so that their order is defined"
                         )
                     )
                 }

@@ -228,7 +228,7 @@ package struct ScenarioReader {
             return nil
         }
         defer { fields.finish() }
-        let help = "say what the node is for: roles: [witness]"
+        let help = "give the node a role, such as roles: [witness]"
         let roles = fields.require("roles", because: help).map { fields.texts(of: $0, "roles") } ?? []
         var host = Scenario.Host(name: NodeName(pair.key.text), roles: roles.map(\.text))
         host.service = fields.text("service")

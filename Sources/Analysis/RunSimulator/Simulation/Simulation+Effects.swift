@@ -102,7 +102,7 @@ extension Simulation {
         let from = gate.from.map(\.text).joined(separator: ", ")
         let deadline = gate.deadline.elapsed(since: self.now)
         let votes = gate.needed == 1 ? "1 approval" : "\(gate.needed) approvals"
-        self.note(.gate, step: gate.step, "asks for \(votes) by \(from) within \(deadline): \(gate.message)")
+        self.note(.gate, step: gate.step, "waiting for \(votes) from \(from) (timeout \(deadline)): \(gate.message)")
         for person in self.scenario.people
         where person.answer != .never && person.mayAnswer(gate) && self.generator.happens(person.chance) {
             let moment = self.now + self.generator.length(in: person.after)
@@ -146,16 +146,16 @@ extension Simulation {
             self.note(.act, step: key, target: target, "\(outcome.rawValue)\(why)")
         case .retrying(let key, let target, let attempt, let moment, let reason):
             let wait = moment.elapsed(since: self.now).rounded
-            self.note(.note, step: key, target: target, "attempt \(attempt) in \(wait), because of \(reason)")
+            self.note(.note, step: key, target: target, "attempt \(attempt) in \(wait) (last attempt: \(reason))")
         // What is waited for was said when the step was entered.
         case .waiting: break
-        case .halted(let key, let reason): self.note(.note, step: key, "halts: \(reason)")
+        case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
         case .chose(let key, let branch): self.choice = (key, branch)
         case .voteCounted(let key, let vote, let have, let needed):
             self.note(.gate, step: key, "\(vote.person) approves (\(have) of \(needed))")
         case .inDoubt(let key, let target, let reason):
             self.note(.note, step: key, target: target, "in doubt: \(reason)")
-        case .stopping(let reason): self.note(.note, "stops: \(reason)")
+        case .stopping(let reason): self.note(.note, "stopping: \(reason)")
         case .ignored(let ignored): self.record(ignored)
         }
     }
@@ -163,7 +163,7 @@ extension Simulation {
     private mutating func record(_ ignored: Ignored) {
         switch ignored {
         case .vote(let key, let person, let refusal):
-            self.note(.gate, step: key, "\(person)'s answer does not count: \(refusal.rawValue)")
+            self.note(.gate, step: key, "\(person)'s vote does not count: \(refusal.rawValue)")
         case .alreadyEnded, .notWaitedFor, .settlement, .earlyClock: break
         }
     }
@@ -171,7 +171,7 @@ extension Simulation {
     private mutating func enter(_ key: StepKey, _ verb: String, _ title: String?) {
         if let choice = self.choice {
             self.choice = nil
-            self.note(.step, step: choice.step, "leads to \(key), because \(choice.because)")
+            self.note(.step, step: choice.step, "goes to \(key), because \(choice.because)")
         }
         self.path.append(key)
         self.reportAssumedOutputs(readBy: key)
@@ -208,7 +208,7 @@ extension Simulation {
         switch (outcome, entered?.verb) {
         case (.succeeded, "wait"):
             let length = self.now.elapsed(since: entered?.since ?? self.now).rounded
-            self.note(.step, step: key, "holds after \(length)")
+            self.note(.step, step: key, "condition met after \(length)")
         case (.succeeded, "approve"): self.note(.gate, step: key, reason ?? "granted")
         case (.succeeded, _): break
         default: self.note(.step, step: key, "\(outcome.rawValue)\(why)")

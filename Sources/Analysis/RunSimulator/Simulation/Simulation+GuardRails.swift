@@ -35,7 +35,7 @@ extension Simulation {
             observations: self.observations(admission.checks(for: act))
         )
         if let since = self.scenario.guardRails.freezeAt.map({ Instant(milliseconds: $0.count) }), since <= self.now {
-            evidence.freeze = Freeze(by: "an operator", because: "the scenario says so", since: since).refusal
+            evidence.freeze = Freeze(by: "an operator", because: "set by the scenario", since: since).refusal
         }
         evidence.blindness = self.watch?.machine.blindness
         let refusal = admission.admit(&ticket, given: evidence, ledger: &self.ledger)

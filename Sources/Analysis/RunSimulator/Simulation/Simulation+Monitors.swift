@@ -45,7 +45,7 @@ extension Simulation {
         let (opinion, news) = self.monitor.see(node, facts)
         if let news {
             let isHalfAlive = news == .down && facts["answered"] == .bool(true)
-            self.note(.monitor, target: node, isHalfAlive ? "answers and does not serve" : news.text)
+            self.note(.monitor, target: node, isHalfAlive ? "responds but is not serving" : news.text)
         }
         let health = opinion?.fact
         self.quiet.see(place, facts, health)
@@ -80,9 +80,9 @@ extension Simulation {
         self.findings[index] = finding
         let trigger = self.watches[index].trigger
         switch (last, finding) {
-        case (_, .holding): self.note(.trigger, "'\(trigger.condition.text)' holds; it must for \(trigger.holdsFor)")
-        case (.holding, .quiet): self.note(.trigger, "it does not hold any more")
-        case (.holding, .unknown(let reason)): self.note(.trigger, "it cannot be told any more: \(reason)")
+        case (_, .holding): self.note(.trigger, "'\(trigger.condition.text)' is true; pending for \(trigger.holdsFor)")
+        case (.holding, .quiet): self.note(.trigger, "the condition is no longer true")
+        case (.holding, .unknown(let reason)): self.note(.trigger, "the condition became unknown: \(reason)")
         default: break
         }
     }
@@ -91,12 +91,12 @@ extension Simulation {
         let name = self.plan.runbook
         switch self.plan.autonomy {
         case .observe:
-            let reason = "'autonomy: observe' tells people and starts nothing"
+            let reason = "'autonomy: observe' only notifies, so no run was started"
             self.note(.trigger, "fired; \(reason)")
             self.finish(.notStarted(reason: reason))
         case .approve:
             self.startAlone(
-                because: "fired: \(name) starts; a live engine asks a person first ('autonomy: approve')",
+                because: "fired: \(name) starts; the daemon would request approval first ('autonomy: approve')",
                 given: given
             )
         case .automatic: self.startAlone(because: "fired: \(name) starts", given: given)

@@ -81,7 +81,7 @@ extension Simulation {
         let number = (self.watch?.lastAlert ?? 0) + 1
         self.watch?.lastAlert = number
         let alert = Alert(kind: sent.kind, name: sent.name, labels: sent.labels, isFiring: true, began: "\(number)")
-        self.note(.trigger, "\(alert.text) comes")
+        self.note(.trigger, "\(alert.text) arrives")
         let accepted = AcceptedAlert(number: number, runbook: self.plan.runbook, alert: alert, at: self.now)
         self.tellWatch(.alerted([accepted], at: self.now))
     }
@@ -131,7 +131,7 @@ extension Simulation {
         case .carryOut, .decline: break
         case .accept(let wishes): self.accept(wishes)
         case .answer(_, let text): self.note(.trigger, text)
-        case .tell(let notice): self.note(.notice, "\(notice.severity.rawValue) by the watch: \(notice.message)")
+        case .tell(let notice): self.note(.notice, "\(notice.severity.rawValue) from the daemon: \(notice.message)")
         case .note(let note): self.record(note)
         case .decided(let decision): self.record(decision)
         }
@@ -140,7 +140,7 @@ extension Simulation {
     private mutating func start(_ launch: Launch) {
         let runbook = launch.plan.runbook
         guard self.machine == nil else {
-            let reason = "a rehearsal carries out one run at a time"
+            let reason = "a simulation executes one run at a time"
             self.tellWatch(.startFailed(runbook: runbook, subject: launch.subject, reason: reason, at: self.now))
             return
         }
@@ -148,7 +148,7 @@ extension Simulation {
         let run: RunID = number == 1 ? "rehearsal" : RunID("rehearsal-\(number)")
         self.watch?.runCount = number
         self.watch?.lastEnd = nil
-        self.note(.trigger, "fired: \(runbook) starts\(launch.plan == self.plan ? "" : " if people agree")")
+        self.note(.trigger, "fired: \(runbook) starts\(launch.plan == self.plan ? "" : " if approved")")
         self.tellWatch(.runBegan(run, runbook: runbook, subject: launch.subject, at: self.now))
         self.start(run, of: launch.plan, launch.parameters)
     }
@@ -170,15 +170,15 @@ extension Simulation {
             let isHalfAlive = news == .down && facts?["answered"] == .bool(true)
             self.note(.monitor, target: node, isHalfAlive ? "answers and does not serve" : news.text)
         case .blind(let unseen, let all):
-            self.note(.monitor, "\(unseen) of \(all) nodes cannot be seen: nothing is started")
-        case .sighted: self.note(.monitor, "more than half of the nodes can be seen again")
+            self.note(.monitor, "\(unseen) of \(all) nodes are unreachable: no run will start")
+        case .sighted: self.note(.monitor, "more than half of the nodes are reachable again")
         case .flapping(_, let text): self.note(.monitor, text)
-        case .steady(let node): self.note(.monitor, target: node, "is steady again")
-        case .cleared(_, let text): self.note(.trigger, "\(text); the run goes on")
+        case .steady(let node): self.note(.monitor, target: node, "has stopped flapping")
+        case .cleared(_, let text): self.note(.trigger, "\(text); the run continues")
         case .missed(_, let text), .withdrawn(_, let text), .expired(_, _, let text): self.note(.trigger, text)
         case .frozen(let freeze): self.note(.trigger, freeze.text)
         case .thawed(let person): self.note(.trigger, "\(person) lifts the freeze")
-        case .untold(let notice): self.note(.notice, "left out, because there is too much to tell: \(notice.message)")
+        case .untold(let notice): self.note(.notice, "suppressed by the rate limit: \(notice.message)")
         }
     }
 
@@ -187,12 +187,12 @@ extension Simulation {
         self.watch?.lastDecision = decision.kind
         switch (last, decision.kind) {
         case (_, .holding), (.holding, .unknown): self.note(.trigger, decision.reason)
-        case (.holding, .quiet): self.note(.trigger, "it does not hold any more")
+        case (.holding, .quiet): self.note(.trigger, "the condition is no longer true")
         case (_, .observed):
             self.note(.trigger, "fired; \(decision.reason)")
             self.finish(.notStarted(reason: decision.reason))
-        case (_, .held): self.note(.trigger, "waits: \(decision.reason)")
-        case (_, .refused): self.note(.trigger, "does not start: \(decision.reason)")
+        case (_, .held): self.note(.trigger, "delayed: \(decision.reason)")
+        case (_, .refused): self.note(.trigger, "not started: \(decision.reason)")
         case (_, .started), (_, .quiet), (_, .unknown): break
         }
     }

@@ -403,14 +403,15 @@ package struct Simulation {
         return switch self.findings.first(where: { $0 != .quiet }) {
         case .unknown(let reason): "the trigger's condition is unknown: \(reason)"
         case .holding(let since, let until):
-            "the trigger's condition holds since T+\(since.sinceStart) and would fire at T+\(until.sinceStart)"
-        case .quiet, .fired, .spent, nil: "the trigger's condition does not hold"
+            "the trigger's condition has been true since T+\(since.sinceStart) and would fire at "
+                + "T+\(until.sinceStart)"
+        case .quiet, .fired, .spent, nil: "the trigger's condition is false"
         }
     }
 
     private func waits(of machine: RunMachine) -> [String] {
         let doubts = machine.doubts.map { doubt in
-            "a person to settle \(doubt.step)\(doubt.target.map { " on \($0)" } ?? "")"
+            "an operator to settle \(doubt.step)\(doubt.target.map { " on \($0)" } ?? "")"
         }
         let gates = machine.openGates.map { "approval at \($0.gate.step)" }
         let acts = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
@@ -467,11 +468,11 @@ extension Scenario.Fault {
         return switch self.kind {
         case .kill: "\(names) \(verb) killed"
         case .wipe: "\(names) \(verb) killed and wiped"
-        case .cut: "\(names) \(verb) cut off from everyone"
+        case .cut: "\(names) \(verb) disconnected from the network"
         case .hang: "\(names) \(self.nodes.count == 1 ? "hangs" : "hang")"
-        case .heal: "\(names) \(verb) reachable and awake again"
-        case .start: "\(names) \(verb) started by somebody else"
-        case .isolate: "\(names) \(verb) cut off from the other controllers"
+        case .heal: "\(names) \(verb) reachable and responsive again"
+        case .start: "\(names) \(verb) started outside the run"
+        case .isolate: "\(names) \(verb) disconnected from the other controllers"
         case .fillDisk: "the disk of \(names) fills up"
         case .failDirectory: "a log directory of \(names) goes offline"
         }

@@ -16,7 +16,7 @@ enum SimulationParameters {
         let names = plan.parameters.map(\.name)
         let asked = scenario.parameters.map { ($0.name, $0.span) }
         for (name, span) in asked + given.keys.sorted().map({ ($0, scenario.span) }) where !names.contains(name) {
-            let help = DidYouMean.help(for: name, among: names) ?? "it has \(names.joined(separator: ", "))"
+            let help = DidYouMean.help(for: name, among: names) ?? "available: \(names.joined(separator: ", "))"
             let problem = "runbook '\(plan.runbook)' has no parameter '\(name)'"
             diagnostics.append(.rehearsalParameter(problem, at: span, help: names.isEmpty ? nil : help))
         }
@@ -27,7 +27,7 @@ enum SimulationParameters {
                 parameters[parameter.name] = parameter.defaultValue
                 let isBrought = scenario.start == .onTrigger && plan.everyTriggerGives(parameter.name)
                 if parameter.defaultValue == nil, !isBrought {
-                    let problem = "parameter '\(parameter.name)' of '\(plan.runbook)' is not given and has no default"
+                    let problem = "parameter '\(parameter.name)' of '\(plan.runbook)' is missing and has no default"
                     let help = "add it under 'parameters:'"
                     diagnostics.append(.rehearsalParameter(problem, at: scenario.span, help: help))
                 }
@@ -35,9 +35,9 @@ enum SimulationParameters {
             }
             parameters[parameter.name] = ParameterText.fact(text, of: parameter.kind)
             if parameters[parameter.name] == nil {
-                let problem = "'\(text)' is no value of parameter '\(parameter.name)'"
+                let problem = "'\(text)' is not a valid value for parameter '\(parameter.name)'"
                 let span = given[parameter.name] == nil ? listed?.span : nil
-                let help = "it is \(parameter.kind.example)"
+                let help = "expected \(parameter.kind.example)"
                 diagnostics.append(.rehearsalParameter(problem, at: span ?? scenario.span, help: help))
             }
         }

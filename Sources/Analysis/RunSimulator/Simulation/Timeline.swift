@@ -66,7 +66,7 @@ package struct SimulationResult: Hashable, Sendable {
             if case .ended(let outcome, _) = self.ending {
                 "\(outcome.rawValue) after \(self.duration.wholeSeconds)"
             } else {
-                "not ended after \(self.duration.wholeSeconds)"
+                "unfinished after \(self.duration.wholeSeconds)"
             }
         }
     }
@@ -189,7 +189,7 @@ extension SimulationResult {
     /// One sentence: how the run came out, after how long, and whether anything was lost.
     package var verdict: String {
         let times = self.harms.count == 1 ? "once" : "\(self.harms.count) times"
-        let harms = (self.harms.isEmpty ? "" : "; harm was done \(times)") + self.outage
+        let harms = (self.harms.isEmpty ? "" : "; the run caused harm \(times)") + self.outage
         guard self.runs.count < 2 else {
             return "\(self.runs.count) runs: \(self.runs.map(\.verdict).joined(separator: ", "))\(harms)"
         }
@@ -197,7 +197,7 @@ extension SimulationResult {
         case .ended(let outcome, _): return "\(outcome.rawValue) after \((self.duration ?? .zero).wholeSeconds)\(harms)"
         case .notStarted(let reason): return "not started: \(reason)\(harms)"
         case .unfinished(let waits):
-            return "not ended by T+\(self.endedAt.sinceStart)\(harms): waits for \(waits.joined(separator: ", "))"
+            return "unfinished at T+\(self.endedAt.sinceStart)\(harms): waiting for \(waits.joined(separator: ", "))"
         }
     }
 }

@@ -28,15 +28,15 @@ extension SimulationStatistics {
     }
 
     private func panel(top: Int) -> [String] {
-        let title = "\(self.runbook) in \(self.scenario), \(self.count) rehearsals"
-        let well = "ended well \(Self.share(self.wellCount, of: self.count)), did harm \(self.harmCount)"
+        let title = "\(self.runbook) in \(self.scenario), \(self.count) simulations"
+        let well = "successful \(Self.share(self.wellCount, of: self.count)), harmful \(self.harmCount)"
         var lines = [
             Self.text(title, x: Self.margin, y: top + 14, "font-weight=\"bold\""),
             Self.text(well, x: Self.margin, y: top + 32),
         ]
         let parts = self.histogram(bars: Self.bars)
         guard let first = parts.first, parts.count > 1 else {
-            return lines + [Self.text("none of them ended well", x: Self.margin, y: top + 60)]
+            return lines + [Self.text("no simulation was successful", x: Self.margin, y: top + 60)]
         }
         let bottom = top + 40 + Self.height
         let most = max(parts.map(\.count).max() ?? 1, 1)

@@ -11,16 +11,16 @@ extension SimulationStatistics {
 
     package var text: String {
         var lines = [
-            "\(self.runbook) in \(self.scenario), \(self.count) rehearsals",
-            "ended well    \(self.wellCount) (\(Self.share(self.wellCount, of: self.count)))",
-            "did harm      \(self.harmCount)" + (self.firstHarmfulSeed.map { ", first with --seed \($0)" } ?? ""),
+            "\(self.runbook) in \(self.scenario), \(self.count) simulations",
+            "successful    \(self.wellCount) (\(Self.share(self.wellCount, of: self.count)))",
+            "harmful       \(self.harmCount)" + (self.firstHarmfulSeed.map { ", first with --seed \($0)" } ?? ""),
         ]
         if let half = self.percentile(50), let most = self.percentile(95), let nearly = self.percentile(99) {
             let times = "P50 \(half.wholeSeconds), P95 \(most.wholeSeconds), P99 \(nearly.wholeSeconds)"
-            lines.append("recovered by  \(times), from the first fault")
+            lines.append("recovery time \(times), from the first fault")
             lines += [""] + self.bars
         }
-        lines += ["", "ways"]
+        lines += ["", "paths"]
         let widest = Self.share(self.paths.first?.count ?? 0, of: self.count).count
         for path in self.paths.prefix(Self.shownPaths) {
             let text = Self.share(path.count, of: self.count)
@@ -93,9 +93,9 @@ extension SimulationStatistics {
             { $0.percentile(percent)?.wholeSeconds ?? "–" }
         }
         let rows = [
-            row("") { $0.runbook }, row("rehearsals") { "\($0.count)" },
-            row("ended well") { Self.share($0.wellCount, of: $0.count) }, row("did harm") { "\($0.harmCount)" },
-            row("P50", time(50)), row("P95", time(95)), row("P99", time(99)), row("ways") { "\($0.paths.count)" },
+            row("") { $0.runbook }, row("simulations") { "\($0.count)" },
+            row("successful") { Self.share($0.wellCount, of: $0.count) }, row("harmful") { "\($0.harmCount)" },
+            row("P50", time(50)), row("P95", time(95)), row("P99", time(99)), row("paths") { "\($0.paths.count)" },
         ]
         let widths = (0..<3).map { column in rows.map { $0[column].count }.max() ?? 0 }
         let lines = rows.map { row in

@@ -75,14 +75,14 @@ struct FixedReadings {
             return "'node_count', which is never above \(ClusterModel.znodes)"
         }
         if fields.isSuperset(of: ["values", "labels"]) {
-            return "the labels of a series, which has none"
+            return "the labels of a series, which are not simulated"
         }
         if fields.contains("not_ready"), !comparison.words.isEmpty {
             return "the names of pods, which are not varied"
         }
         let numbers = comparison.isParsed ? Self.numbers.union(Oracle.textFields) : Self.numbers
         let field = comparison.isUnsolved ? fields.intersection(numbers).min() : nil
-        return field.map { "arithmetic on '\($0)', of which it cannot be told where it turns" }
+        return field.map { "arithmetic on '\($0)', whose boundary values cannot be determined" }
     }
 
     private static func deciding(in state: PlanState, _ counts: (_ variable: String) -> Bool) -> [Expression] {

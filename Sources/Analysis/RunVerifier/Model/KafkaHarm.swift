@@ -56,7 +56,7 @@ struct KafkaHarm: Sendable {
         else {
             return nil
         }
-        let text = "\(self.rules.name(index)) is taken down without a quorum: it stays in every ISR, so writes fail"
+        let text = "\(self.rules.name(index)) is stopped without a quorum: it stays in every ISR, so writes fail"
         return Finding(property: .writesAreNotStoppedByUs, text: text)
     }
 
@@ -68,8 +68,9 @@ struct KafkaHarm: Sendable {
             return nil
         }
         let text =
-            "records are deleted for nothing: retention frees no space on \(full.map(self.rules.name).enumeration), "
-            + "because it does not run on a dead broker or in an offline log directory"
+            "records are deleted needlessly: retention frees no space on "
+            + "\(full.map(self.rules.name).enumeration), because it does not run on a stopped broker or in an "
+            + "offline log directory"
         return Finding(property: .retentionFreesSpace, text: text)
     }
 

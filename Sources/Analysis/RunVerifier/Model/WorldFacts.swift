@@ -162,12 +162,12 @@ extension ClusterModel {
             var mute = up
             mute.role = .looking
             return [
-                (up, "serves"), (intact, "is down with its data intact"), (lost, "is down with an empty disk"),
-                (mute, "runs and does not serve"), (silent, "says nothing"),
+                (up, "is serving"), (intact, "is down with its data intact"), (lost, "is down with an empty disk"),
+                (mute, "is running but not serving"), (silent, "does not respond"),
             ]
         case .broker, .host:
             up.isListed = self.kinds[index] == .broker
-            return [(up, "is up"), (down, "is down"), (silent, "says nothing")]
+            return [(up, "is up"), (down, "is down"), (silent, "does not respond")]
         }
     }
 }

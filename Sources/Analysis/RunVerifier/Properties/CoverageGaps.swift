@@ -116,7 +116,7 @@ struct CoverageGaps {
         let problem = decisions.problems[state.step].map { " (\($0))" } ?? ""
         if outcomes.contains(.skipped), !outcomes.contains(.succeeded), let when = state.when {
             let list = if case .forEach = state.action { ", or its list was always empty" } else { "" }
-            return "\(subject) needs '\(when.text)', which never held\(list)"
+            return "\(subject) needs '\(when.text)', which was never true\(list)"
         }
         switch state.action {
         case .choose:

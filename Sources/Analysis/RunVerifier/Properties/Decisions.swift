@@ -61,7 +61,8 @@ struct Decisions: Sendable {
         var ways = self.isNeverSkipped(state) ? ["is never skipped"] : []
         if self.cutShort.contains(state.step) {
             ways.append(
-                "has more combinations of answers than the \(Oracle.combinationLimit) that are tried; assume fewer nodes (--nodes)"
+                "has more result combinations than the limit of \(Oracle.combinationLimit); assume fewer "
+                    + "nodes (--nodes)"
             )
         }
         for (next, how) in self.untakenBranches(of: state) where !Self.isWayOut(next, others) {

@@ -236,9 +236,11 @@ struct PropertyMonitor: Hashable, Sendable {
             switch machine.evidence(for: never.condition) {
             case .holds: break
             case .fails:
-                findings.append(Finding(property: never.property, text: "the run had seen that the condition fails"))
+                findings.append(Finding(property: never.property, text: "the run knew that the condition was false"))
             case .unknown(let reason):
-                findings.append(Finding(property: never.property, text: "the run did not know: \(reason)"))
+                findings.append(
+                    Finding(property: never.property, text: "the condition was unknown to the run: \(reason)")
+                )
             }
         }
         for (index, property) in rules.plan.properties.enumerated() {
@@ -249,7 +251,7 @@ struct PropertyMonitor: Hashable, Sendable {
                 }
             case .afterInDoubt(let step, let remedy) where self.remediesDue.contains(step):
                 if !steps.contains(remedy) {
-                    let text = "'\(step)' had left a doubt, and '\(remedy)' had not succeeded since"
+                    let text = "'\(step)' was in doubt, and '\(remedy)' had not succeeded since"
                     findings.append(Finding(property: .own(index), text: text))
                 }
             case .neverTogether(let pair):
@@ -261,7 +263,7 @@ struct PropertyMonitor: Hashable, Sendable {
                     pair.first == pair.last
                     ? !mine.isEmpty && !others.isEmpty : mine.contains { own in others.contains { $0 != own } }
                 if isClash, let other = others.first {
-                    let how = self.underWay.contains(other) ? "under way" : "in doubt, and may have been under way"
+                    let how = self.underWay.contains(other) ? "in progress" : "in doubt, and possibly still running"
                     findings.append(Finding(property: .own(index), text: "'\(other)' was \(how)"))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
@@ -271,14 +273,14 @@ struct PropertyMonitor: Hashable, Sendable {
         }
         if act.effectClass.endangersData, !self.grants.contains(where: act.step.undone.hasPrefix) {
             let what = self.grants.isEmpty ? "anything" : "this iteration"
-            let text = "nobody had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
+            let text = "no approver had approved \(what) before '\(act.summary)' (\(act.effectClass.rawValue))"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         } else if act.effectClass.endangersData, self.isRefused, !act.step.isUndo {
-            let text = "those who were asked last had not agreed before '\(act.summary)' (\(act.effectClass.rawValue))"
+            let text = "the last approval request before '\(act.summary)' (\(act.effectClass.rawValue)) was not granted"
             findings.append(Finding(property: .dataLossIsApproved, text: text))
         }
         if self.doubts.contains(where: { $0.isAbout(act, rules) }) {
-            let text = "whether an earlier '\(act.summary)' had happened was in doubt, and nobody had looked"
+            let text = "an earlier '\(act.summary)' was in doubt, and its result had not been checked"
             findings.append(Finding(property: .nothingIsRepeatedBlindly, text: text))
         }
         findings += rules.quorumFindings(act, machine)
@@ -292,12 +294,12 @@ struct PropertyMonitor: Hashable, Sendable {
             switch property {
             case .everyPathNotifies(let channel, let unless) where outcome != unless && !self.isCancelled:
                 if self.channels & (rules.bit(ofChannel: channel) ?? 0) == 0 {
-                    let text = "the run ended \(outcome.rawValue) and had not told '\(channel)'"
+                    let text = "the run ended as \(outcome.rawValue) without notifying '\(channel)'"
                     findings.append(Finding(property: .own(index), text: text))
                 }
             case .everyPathPasses(let step, let unless) where outcome != unless && !self.isCancelled:
                 if self.succeeded & (rules.bit(of: step) ?? 0) == 0 {
-                    let text = "the run ended \(outcome.rawValue) and '\(step)' had not succeeded"
+                    let text = "the run ended as \(outcome.rawValue), and '\(step)' had not succeeded"
                     findings.append(Finding(property: .own(index), text: text))
                 }
             case .neverStep, .neverInTruth, .before, .atMost, .everyPathNotifies, .everyPathEndsWithin,
@@ -308,7 +310,7 @@ struct PropertyMonitor: Hashable, Sendable {
         switch outcome {
         case .failed, .escalated:
             if !self.isToldSinceWork, !self.isCancelled {
-                let text = "the run ended \(outcome.rawValue) and told nobody of it"
+                let text = "the run ended as \(outcome.rawValue) without a notification"
                 findings.append(Finding(property: .aPersonIsTold, text: text))
             }
         case .succeeded, .notNeeded, .cancelled: break
@@ -342,9 +344,11 @@ extension PropertyRules {
         }
         let seen =
             unknown.isEmpty
-            ? "\(serving.count) served" : "whether \(unknown.map(\.text).joined(separator: ", ")) served was not known"
+            ? "\(serving.count) were serving"
+            : "the state of \(unknown.map(\.text).joined(separator: ", ")) was unknown"
         let text =
-            "\(act.summary) on \(target) leaves \(left) voters known to serve, and a quorum needs \(needed): \(seen)"
+            "\(act.summary) on \(target) leaves \(left) voters known to be serving, but the quorum is "
+            + "\(needed): \(seen)"
         return [Finding(property: .quorumIsNotBrokenByUs, text: text)]
     }
 }

@@ -26,7 +26,7 @@ struct Vacuity {
     func fixedReadings(of verification: Verification) -> [String] {
         let readings = FixedReadings(self.plan, verification.binding, hasLabels: verification.assumptions.isConfigured)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
-            readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) decides by \($0)" }
+            readings.read(by: state).map { "'\(state.step)' (line \(state.place.line)) depends on \($0)" }
         }
     }
 
@@ -35,11 +35,11 @@ struct Vacuity {
         self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
             var found: [(part: StaticPaths.Part, reason: String)] = []
             if self.exploration.decisions.isNeverSkipped(state), self.skipping(state, mayBreak: property) {
-                found.append((.skip(id), "'\(state.step)' has a 'when', and was skipped on no path that was tried"))
+                found.append((.skip(id), "'\(state.step)' has a 'when', but no explored path skips it"))
             }
             for (next, how) in self.exploration.decisions.untakenBranches(of: state)
             where self.mayBreak(property, from: id, to: next) {
-                found.append((.branch(id, next), "'\(state.step)' was left \(how) on no path that was tried"))
+                found.append((.branch(id, next), "no explored path leaves '\(state.step)' \(how)"))
             }
             return found
         }
@@ -139,11 +139,13 @@ struct Vacuity {
         }
         if case .everyPathNotifies(let channel, _) = property {
             let told = self.plan.channels
-            let known = told.isEmpty ? "none tells any" : "they tell \(told.joined(separator: ", "))"
-            return told.contains(channel) ? nil : "no step tells '\(channel)'; \(known)"
+            let known =
+                told.isEmpty
+                ? "the runbook has no notifications" : "the runbook notifies \(told.joined(separator: ", "))"
+            return told.contains(channel) ? nil : "no step notifies '\(channel)'; \(known)"
         }
         return property.judgedSteps.first { !self.plan.acts(in: $0) }.map { step in
-            "'\(step)' decides no act, and of acts alone it can be told; name the step that acts"
+            "'\(step)' sends no command, and this property applies only to commands; name the step that sends one"
         }
     }
 
@@ -152,10 +154,10 @@ struct Vacuity {
         for step in property.judgedSteps {
             if !self.plan.acts(in: step) {
                 if !self.exploration.reached.contains(step) {
-                    return "no path comes to '\(step)'"
+                    return "no path reaches '\(step)'"
                 }
             } else if !self.exploration.acting.contains(step) {
-                return "no path decides an act of '\(step)'"
+                return "no path sends a command of '\(step)'"
             }
         }
         return nil

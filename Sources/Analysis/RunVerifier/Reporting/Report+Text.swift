@@ -21,15 +21,17 @@ extension VerificationReport {
         for item in self.items {
             switch item.verdict {
             case .holds: lines.append("✓ \(item.text)")
-            case .open: lines.append("? \(item.text): the search ended before it could tell")
+            case .open: lines.append("? \(item.text): undecided, because the search reached its limit")
             case .notChecked(let reason): lines.append("? \(item.text): not checked: \(reason)")
-            case .narrowed(let reason): lines.append("· \(item.text), but for \(reason)")
-            case .vacuous(let reason): lines.append("· \(item.text): nothing is proved, for \(reason)")
+            case .narrowed(let reason): lines.append("· \(item.text), except for \(reason)")
+            case .vacuous(let reason): lines.append("· \(item.text): holds only vacuously, because \(reason)")
             case .violated(let reason, let trace):
                 lines.append("✗ \(item.text)")
                 lines += trace.map { self.lines(of: $0) } ?? []
                 lines +=
-                    trace?.otherwiseSimulated.map { ["      in the simulator this way goes otherwise: \($0)"] } ?? []
+                    trace?.otherwiseSimulated.map {
+                        ["      the simulator does not reproduce this counterexample: \($0)"]
+                    } ?? []
                 lines.append("    ✗ \(reason)")
             }
         }
@@ -57,15 +59,14 @@ extension VerificationReport {
         let seconds = Double(took.components.seconds) + Double(took.components.attoseconds) / 1e18
         let rate = seconds > 0 ? Int(Double(self.exploration.states) / seconds) : 0
         var lines = [
-            "assumed   \(self.nodes) nodes in \(self.beginnings) beginnings; at most \(assumed.faults) faults, "
-                + "\(assumed.lies) wrong or missing answers, \(assumed.crashes) deaths of the engine, "
-                + "\(assumed.cancelWords); people say \(assumed.approvalWords)\(self.printWords)",
+            "assumed   \(self.nodes) nodes, \(self.beginnings) initial states; at most \(assumed.faults) "
+                + "faults, \(assumed.lies) wrong or missing probe results, \(assumed.crashes) engine crashes, "
+                + "\(assumed.cancelWords); approvers answer \(assumed.approvalWords)\(self.printWords)",
             "explored  \(self.exploration.states) states, \(self.exploration.transitions) transitions, "
-                + "\(self.exploration.desks) states of the run itself, \(self.exploration.worlds) of the cluster; "
-                + "\(rate) states a second, "
-                + "\(self.exploration.bytesPerState) bytes a state",
+                + "\(self.exploration.desks) run states, \(self.exploration.worlds) cluster states; \(rate) states "
+                + "per second, \(self.exploration.bytesPerState) bytes per state",
             "shortest  \(self.best), if nothing goes wrong",
-            "longest   " + (self.boundless ?? "\(self.worst)\(self.dominating.map { ", most of it '\($0)'" } ?? "")"),
+            "longest   " + (self.boundless ?? "\(self.worst)\(self.dominating.map { ", mostly in '\($0)'" } ?? "")"),
         ]
         if self.hasBrokers {
             let mode = assumed.kafka.mode.map { "\($0.rawValue) mode, " } ?? ""
@@ -78,12 +79,12 @@ extension VerificationReport {
             lines.insert("given     \(self.values.joined(separator: ", "))", at: 1)
         }
         if let length = self.worstInDoubt, self.boundless == nil {
-            lines.append("in doubt  a run that waits for a person \(TimeBound.words(inDoubt: length))")
+            lines.append("in doubt  a run that waits for an operator \(TimeBound.words(inDoubt: length))")
         }
         if case let services = self.exploration.decisions.otherServices, !services.isEmpty {
             let names = services.sorted().map { "'\($0)'" }.joined(separator: ", ")
             lines.append(
-                "beside    \(names): taken for other services than those that make their nodes members or brokers"
+                "services  \(names): assumed not to affect ZooKeeper members or brokers"
             )
         }
         lines += self.untried.map { "untried   \($0)" }
@@ -101,16 +102,16 @@ extension VerificationReport {
     }
 
     private var printWords: String {
-        self.texts.isEmpty ? "" : "; programs print nothing, \(self.texts.map { "'\($0)'" }.joined(separator: ", "))"
+        self.texts.isEmpty ? "" : "; command output is empty or \(self.texts.map { "'\($0)'" }.joined(separator: ", "))"
     }
 
     private var whereItEnded: String {
-        let states = "\(self.exploration.found) states were found, and \(self.exploration.states) of them explored"
+        let states = "\(self.exploration.found) states found, \(self.exploration.states) explored"
         return switch self.exploration.ending {
-        case .complete: "none was reached"
+        case .complete: "no limit was reached"
         case .stateLimit:
-            "\(states): it may find \(self.assumptions.stateLimit); --max-states allows more"
-        case .memoryLimit: "\(states): its memory is used up; --memory allows more"
+            "\(states): the limit is \(self.assumptions.stateLimit); raise it with --max-states"
+        case .memoryLimit: "\(states): the memory limit was reached; raise it with --memory"
         }
     }
 
@@ -121,24 +122,28 @@ extension VerificationReport {
         let unlucky = exploration.states - plain
         let cure: String
         if exploration.statesByLuck.count > 1, unlucky > plain * 3 {
-            cure = "most of them take bad luck: assume fewer faults, wrong answers or deaths of the engine"
+            cure = "most states come from injected faults: assume fewer faults, wrong probe results or engine crashes"
         } else if exploration.worlds > exploration.desks {
-            cure = "the cluster has more states than the run: assume fewer nodes, or say how they begin"
+            cure =
+                "the cluster has more states than the run: assume fewer nodes, or restrict their initial states "
+                + "with --begin"
         } else {
             cure =
-                "the run has more states than the cluster: assume fewer nodes, for each is looked at and acted on in turn"
+                "the run has more states than the cluster: assume fewer nodes, because each one is probed "
+                + "and changed in turn"
         }
         let crowded = exploration.crowdedSteps(3).map { "\($0.states) at '\($0.step)'" }.joined(separator: ", ")
         let shares = exploration.statesByLuck.enumerated().map { "\($1) with \($0)" }.joined(separator: ", ")
         return shares.isEmpty
-            ? cure : "\(cure) (explored, by pieces of bad luck: \(shares); found, by step: \(crowded))"
+            ? cure
+            : "\(cure) (states explored by number of injected faults: \(shares); states found by step: \(crowded))"
     }
 
     private func conclusion(_ plan: Plan) -> String {
         let violated = self.items.count { if case .violated = $0.verdict { true } else { false } }
         let open = self.items.count { if case .open = $0.verdict { true } else { false } }
         if violated > 0 {
-            return "\(plan.runbook): \(violated) of \(self.items.count) properties do not hold"
+            return "\(plan.runbook): \(violated) of \(self.items.count) properties are violated"
         }
         guard open == 0 else {
             return "\(plan.runbook): \(open) of \(self.items.count) properties could not be decided"
@@ -148,7 +153,7 @@ extension VerificationReport {
             return "\(plan.runbook): not proved: \(count) of \(self.items.count) properties were not checked"
         }
         let vacuous = self.items.count { if case .vacuous = $0.verdict { true } else { false } }
-        let rest = vacuous == 0 ? "" : "; of \(vacuous) nothing is proved"
+        let rest = vacuous == 0 ? "" : "; \(vacuous) more hold only vacuously"
         return "\(plan.runbook): \(self.items.count - vacuous) properties hold on every path within these bounds\(rest)"
     }
 
@@ -204,7 +209,7 @@ extension VerificationReport {
 
 extension Assumptions {
     fileprivate var cancelWords: String {
-        "\(self.cancels) cancels" + (self.cancels == 0 ? "" : ", after which a run need tell nobody and pass no step")
+        "\(self.cancels) cancels" + (self.cancels == 0 ? "" : " (a cancelled run need not notify or reach any step)")
     }
 
     fileprivate var approvalWords: String {
@@ -212,7 +217,7 @@ extension Assumptions {
             switch answer {
             case .granted: "yes"
             case .denied: "no"
-            case .expired: "nothing"
+            case .expired: "not at all"
             }
         }
         guard let last = words.last, words.count > 1 else {

@@ -169,14 +169,15 @@ package struct VerificationReport: Sendable {
                 return exploration.isComplete ? .holds : .open
             }
             return .violated(
-                reason: "a run that waits for a person to settle a doubt \(TimeBound.words(inDoubt: length))",
+                reason:
+                    "a run that waits for an operator to settle a command in doubt \(TimeBound.words(inDoubt: length))",
                 nil
             )
         case .possible(let outcome):
             if exploration.outcomes.contains(outcome) {
                 return .holds
             }
-            return exploration.isComplete ? .violated(reason: "no path ends \(outcome.rawValue)", nil) : .open
+            return exploration.isComplete ? .violated(reason: "no path ends as \(outcome.rawValue)", nil) : .open
         case .neverStep, .neverInTruth, .neverTogether, .before, .atMost, .everyPathNotifies, .everyPathPasses,
             .afterInDoubt:
             if let mistake = vacuity.mistake(in: property) {
@@ -208,7 +209,7 @@ package struct VerificationReport: Sendable {
         }
         guard let first = open.first else {
             let isAboutActs = coverage.excused.contains { vacuity.changes($0.state) }
-            let gap = isAboutActs ? "; nothing is proved of what is done there" : ""
+            let gap = isAboutActs ? "; the commands of these steps are not verified" : ""
             return .narrowed(reason: names(coverage.excused) + gap)
         }
         // Another value, mode or cluster may reach the step, so it is not known to be unreachable.
@@ -217,9 +218,9 @@ package struct VerificationReport: Sendable {
             return .notChecked(reason: first.summary + (open.count > 1 ? ", and \(open.count - 1) more below" : ""))
         }
         let (unreached, undecided) = (dead.filter { $0.kind == .unreached }, dead.filter { $0.kind == .idle })
-        var reasons = unreached.isEmpty ? [] : ["no path comes to \(names(unreached))"]
+        var reasons = unreached.isEmpty ? [] : ["no path reaches \(names(unreached))"]
         if !undecided.isEmpty {
-            reasons.append("no path decides an act of \(names(undecided)): nothing is proved of it")
+            reasons.append("no path sends a command of \(names(undecided)), so it is not verified")
         }
         return .violated(reason: reasons.joined(separator: "; "), nil)
     }
@@ -242,8 +243,8 @@ struct TimeBound {
 
     static func words(inDoubt length: Milliseconds) -> String {
         length == PlanPreview.endless
-            ? "has no bound; a 'deadline' gives it one, in an undo and in the lists at the end the step's own"
-            : "takes \(length) if nobody comes"
+            ? "has no time limit; add a 'deadline' to the runbook, or to the step if it is in 'undo', 'on_failure' or 'finally'"
+            : "takes \(length) if no operator responds"
     }
 
     init(of verification: Verification, _ exploration: Exploration) {
@@ -253,8 +254,8 @@ struct TimeBound {
         // The deadlines of the plan that is explored are stretched; those of the preview are the runbook's own.
         self.longest = preview.longest
         self.boundless = preview.boundlessText
-        let step = preview.dominating.map { "; '\($0)' takes the largest part of it" } ?? ""
-        self.reason = self.boundless ?? "the longest way takes \(preview.longest)\(step)"
+        let step = preview.dominating.map { ", mostly in '\($0)'" } ?? ""
+        self.reason = self.boundless ?? "the longest path takes \(preview.longest)\(step)"
     }
 }
 
@@ -264,12 +265,12 @@ extension Property {
         case .own(let index): "property \(index + 1)"
         case .everyPathEnds: "every path ends"
         case .everyStepCanBeReached: "every step can be reached"
-        case .nothingIsRepeatedBlindly: "nothing that is in doubt is repeated blindly"
-        case .dataLossIsApproved: "a person approved before anything that can lose data"
-        case .quorumIsNotBrokenByUs: "no act of ours takes a quorum away"
-        case .noDataIsLostByUs: "no act of ours loses or forks data"
-        case .aPersonIsTold: "a person is told when it gives up"
-        case .writesAreNotStoppedByUs: "the run stops no writes while the quorum is lost"
+        case .nothingIsRepeatedBlindly: "no command in doubt is repeated without a check"
+        case .dataLossIsApproved: "every step that can lose data is approved first"
+        case .quorumIsNotBrokenByUs: "the run never breaks a quorum"
+        case .noDataIsLostByUs: "the run never loses or forks data"
+        case .aPersonIsTold: "a run that fails or escalates sends a notification"
+        case .writesAreNotStoppedByUs: "the run blocks no writes while the quorum is lost"
         case .retentionFreesSpace: "retention is shortened only where it frees a full disk"
         }
     }
@@ -280,17 +281,17 @@ extension PlanProperty {
     package var text: String {
         switch self {
         case .neverStep(let step, let condition): "never '\(step)' unless \(condition.text)"
-        case .neverInTruth(let step, let condition): "never, in truth, '\(step)' unless \(condition.text)"
+        case .neverInTruth(let step, let condition): "never '\(step)' unless \(condition.text) in the actual cluster"
         case .neverTogether(let steps): "never together: \(steps.map(\.text).joined(separator: ", "))"
         case .before(let first, let then): "'\(first)' before '\(then)'"
-        case .atMost(let count, let selection): "at most \(count) of '\(selection)' down by us"
+        case .atMost(let count, let selection): "the run takes down at most \(count) of '\(selection)'"
         case .everyPathNotifies(let channel, let unless):
             "every path notifies '\(channel)'\(unless.map { " unless \($0.rawValue)" } ?? "")"
         case .everyPathEndsWithin(let limit): "every path ends within \(limit)"
         case .everyPathPasses(let step, let unless):
             "every path passes '\(step)'\(unless.map { " unless \($0.rawValue)" } ?? "")"
-        case .afterInDoubt(let step, let remedy): "after '\(step)' is in doubt, '\(remedy)' comes first"
-        case .possible(let outcome): "it is possible to end \(outcome.rawValue)"
+        case .afterInDoubt(let step, let remedy): "after '\(step)' is in doubt, '\(remedy)' runs first"
+        case .possible(let outcome): "the run can end as \(outcome.rawValue)"
         }
     }
 }

@@ -73,7 +73,7 @@ struct SimulatedReplay {
             }
         }
         if case .progress(let progress) = move, !self.world.follow(progress.cue(rules)) {
-            self.parting = self.parting ?? "it cannot be that \(rules.text(of: progress))"
+            self.parting = self.parting ?? "the simulator does not allow this event: \(rules.text(of: progress))"
         }
         self.downByUs = self.downByUs.filter { !self.world.isUp($0) }
     }
@@ -99,7 +99,7 @@ struct SimulatedReplay {
         try? self.desk.handle(event, self.setting.properties)
         self.findings += self.desk.findings
         if !self.desk.waits(like: other) {
-            self.parting = "the run \(self.desk.whereabouts), where in the search it \(other.whereabouts)"
+            self.parting = "the run \(self.desk.whereabouts), but in the search it \(other.whereabouts)"
         }
     }
 
@@ -155,7 +155,7 @@ extension RunSearchState {
     }
 
     fileprivate var whereabouts: String {
-        self.outcome.map { "ends \($0.rawValue)" }
+        self.outcome.map { "ends as \($0.rawValue)" }
             ?? "is at \(self.machine.stepsUnderWay.map { "'\($0)'" }.joined(separator: ", "))"
     }
 }

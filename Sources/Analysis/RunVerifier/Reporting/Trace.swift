@@ -78,7 +78,7 @@ package struct Trace: Sendable {
         }
         if isCut, let first = kept.first {
             kept.insert(
-                Line(at: first.at, line: nil, text: "(\(lines.count - kept.count) lesser lines are left out)"),
+                Line(at: first.at, line: nil, text: "(\(lines.count - kept.count) less important lines omitted)"),
                 at: 0
             )
         }
@@ -117,12 +117,12 @@ struct TraceBuilder {
             replay.compare(with: state)
             let moves = self.explorer.moves(of: state)
             guard moves.indices.contains(choice) else {
-                return "a move is missing"
+                return "a transition is missing"
             }
             replay.follow(moves[choice].move)
         }
         replay.compare(with: state)
-        let difference = replay.isFaithful ? replay.simulated.parting : "a fresh machine comes to another state"
+        let difference = replay.isFaithful ? replay.simulated.parting : "replaying it gives a different state"
         return difference.map { (replay.lines.map(\.text) + [$0]).joined(separator: "\n") }
     }
 
@@ -150,7 +150,7 @@ struct TraceBuilder {
             isFaithful: replay.isFaithful,
             isConfirmed: found != nil || violation.property == .everyPathEnds,
             otherwiseSimulated: replay.simulated.breaks(violation.property)
-                ? nil : replay.simulated.parting ?? "the same happens, and the property holds",
+                ? nil : replay.simulated.parting ?? "the same events happen, but the property holds",
             weight: violation.weight
         )
     }

@@ -29,8 +29,8 @@ struct TraceReplay {
         let unwell = explorer.setting.rules.kinds.indices.compactMap {
             explorer.setting.rules.description(of: $0, in: world)
         }
-        let text = unwell.isEmpty ? "every node is well" : unwell.joined(separator: "; ")
-        self.say("when it begins: \(text)\(explorer.setting.rules.leadership(in: world))", importance: 5)
+        let text = unwell.isEmpty ? "all nodes are healthy" : unwell.joined(separator: "; ")
+        self.say("counterexample, starting from: \(text)\(explorer.setting.rules.leadership(in: world))", importance: 5)
     }
 
     mutating func compare(with state: Int) {
@@ -150,12 +150,12 @@ struct TraceReplay {
         case .fault(let fault, let node):
             self.say("\(self.explorer.setting.rules.name(node)) \(fault.text)", importance: 5, isBadLuck: true)
         case .progress(let progress): self.say(self.explorer.setting.rules.text(of: progress), importance: 2)
-        case .resumed: self.say("the engine dies, and the run is taken up again", importance: 5, isBadLuck: true)
-        case .cancelled: self.say("a person cancels the run", importance: 5, isBadLuck: true)
+        case .resumed: self.say("the engine crashes, and the run is resumed", importance: 5, isBadLuck: true)
+        case .cancelled: self.say("an operator cancels the run", importance: 5, isBadLuck: true)
         case .answer(let ask, let variant, let lie): self.tellAnswer(ask, variant, lie)
         case .began(let ask):
             if case .act(let act) = self.desk.asks[ask] {
-                self.say("\(act.words) begins", line: self.line(of: act.step), importance: 4)
+                self.say("\(act.words) starts", line: self.line(of: act.step), importance: 4)
             }
         case .ended(let ask, let ending):
             if ending != .done, let act = self.desk.asks[ask].act {
@@ -174,26 +174,26 @@ struct TraceReplay {
             }
         case .exited(let ask, let status):
             if let act = self.desk.asks[ask].act {
-                let words = "\(act.words) ends with status \(status)"
+                let words = "\(act.words) exits with status \(status)"
                 self.say(words, line: self.line(of: act.step), importance: 5, isBadLuck: !act.isDone(with: status))
             }
-        case .granted: self.say("a person approves", line: self.openLine, importance: 4)
-        case .denied: self.say("a person says no", line: self.openLine, importance: 4)
+        case .granted: self.say("an approver approves", line: self.openLine, importance: 4)
+        case .denied: self.say("an approver denies", line: self.openLine, importance: 4)
         case .told(_, let isDelivered):
             if !isDelivered {
-                self.say("the notice gets lost", importance: 5, isBadLuck: true)
+                self.say("the notification is lost", importance: 5, isBadLuck: true)
             }
         case .timer:
             if !self.desk.machine.openGates.isEmpty {
-                self.say("nobody answers in time", line: self.openLine, importance: 4)
+                self.say("the approval times out", line: self.openLine, importance: 4)
             }
-        case .limit: self.say("its time is up", line: self.openLine, importance: 3)
+        case .limit: self.say("the step times out", line: self.openLine, importance: 3)
         case .deadline(let index):
             let step = self.desk.clocks.deadlines[index].step
             let whose = step.map { "the deadline of '\($0)'" } ?? "the run's deadline"
             self.say("\(whose) passes", line: step.flatMap { self.line(of: $0) }, importance: 5)
         case .settled(_, let happened):
-            self.say("a person settles that it \(happened ? "happened" : "did not happen")", importance: 4)
+            self.say("an operator confirms that the command \(happened ? "happened" : "did not happen")", importance: 4)
         case .started: break
         }
     }
@@ -218,8 +218,8 @@ struct TraceReplay {
             if !hasText, variant >= ways {
                 self.say("partitions are being reassigned", line: self.openLine, importance: 3)
             }
-            let text = variant < ways || !hasText ? "" : ", and says '\(oracle.texts[variant / ways])'"
-            let words = (targets.isEmpty ? ["the answer"] : targets.map(\.text)).map { name in
+            let text = variant < ways || !hasText ? "" : ", with output '\(oracle.texts[variant / ways])'"
+            let words = (targets.isEmpty ? ["the result"] : targets.map(\.text)).map { name in
                 defer { rest /= options }
                 if let index = rules.index(of: NodeName(name)), !world[index].isCut, world[index].phase != .up,
                     order.question.isHTTP(to: rules.inventory.nodes[index])
@@ -234,7 +234,7 @@ struct TraceReplay {
         }
         if let lie, let index = rules.index(of: targets[lie.target]) {
             let guise = rules.guises(of: index, in: self.world)[lie.guise].text
-            let text = "wrongly seen: \(targets[lie.target]) \(guise)"
+            let text = "wrong probe result: \(targets[lie.target]) \(guise)"
             self.say(text, line: self.openLine, importance: 5, isBadLuck: true)
         }
     }
@@ -267,24 +267,24 @@ extension RunSearchState.Ask {
 
 extension Action {
     fileprivate var words: String {
-        "'\(self.summary)' on \(self.target?.text ?? "the engine's machine")"
+        "'\(self.summary)' on \(self.target?.text ?? "the local machine")"
     }
 }
 
 extension Move.Ending {
     fileprivate var words: String {
         switch self {
-        case .done: "is done"
+        case .done: "succeeds"
         case .failed: "fails with exit status 1"
-        case .timedOut: "hangs until its time is up"
-        case .timedOutAfterwards: "is carried out, and hangs until its time is up"
-        case .doubtfulAndDone: "is carried out, and nobody hears of it"
-        case .doubtful: "is not carried out, and nobody hears of it"
-        case .unreachable: "is not sent: the host cannot be reached"
+        case .timedOut: "hangs until its timeout"
+        case .timedOutAfterwards: "takes effect, but hangs until its timeout"
+        case .doubtfulAndDone: "takes effect, but its result is lost"
+        case .doubtful: "has no effect, and its result is lost"
+        case .unreachable: "is not sent: the host is unreachable"
         case .stopped: "is stopped"
         case .neverSent: "was never sent"
-        case .doneBefore: "had been carried out"
-        case .unheard: "cannot be asked after"
+        case .doneBefore: "had already been executed"
+        case .unheard: "is in doubt: its host is unreachable"
         }
     }
 }
@@ -292,13 +292,13 @@ extension Move.Ending {
 extension ClusterModel.Fault {
     fileprivate var text: String {
         switch self {
-        case .dies: "dies"
-        case .losesItsData: "dies and loses its data"
-        case .isCutOff: "is cut off"
-        case .isBack: "can be reached again"
-        case .isStartedByOthers: "is started by somebody else"
-        case .splitsControllers: "and the other controllers are cut from each other"
-        case .joinsControllers: "and the other controllers reach each other again"
+        case .dies: "crashes"
+        case .losesItsData: "crashes and loses its data"
+        case .isCutOff: "becomes unreachable"
+        case .isBack: "is reachable again"
+        case .isStartedByOthers: "is started outside the run"
+        case .splitsControllers: "is disconnected from the other controllers"
+        case .joinsControllers: "is reconnected to the other controllers"
         }
     }
 }
@@ -307,12 +307,12 @@ extension ClusterModel {
     func text(of progress: Progress) -> String {
         switch progress {
         case .starts(let index): "\(self.name(index)) has started"
-        case .election: "the members that run elect a leader"
-        case .elects(let index): "the members that run elect \(self.name(index))"
+        case .election: "the running members elect a leader"
+        case .elects(let index): "the running members elect \(self.name(index))"
         case .joins(let index): "\(self.name(index)) joins the leader"
         case .catchesUp(let index): "\(self.name(index)) has caught up"
         case .sessionExpires(let index): "the ZooKeeper session of \(self.name(index)) expires"
-        case .getsRoom(let index): "the disk of \(self.name(index)) has room again"
+        case .getsRoom(let index): "the disk of \(self.name(index)) has free space again"
         }
     }
 
@@ -320,7 +320,7 @@ extension ClusterModel {
     fileprivate func leadership(in world: AbstractCluster) -> String {
         let leader = self.leader(world).flatMap { $0 == self.members.last(where: { world[$0].isLively }) ? nil : $0 }
         let controllers = Set(self.brokers + self.controllers).sorted().filter { world[$0].isFavoured }
-        return (leader.map { "; \(self.name($0)) leads" } ?? "")
+        return (leader.map { "; \(self.name($0)) is the leader" } ?? "")
             + controllers.map { "; \(self.name($0)) is the controller" }.joined()
     }
 
@@ -340,27 +340,27 @@ extension ClusterModel {
         let leaderless = self.members.filter { world[$0].isLively && world[$0].role == .looking }
         if !leaderless.isEmpty {
             let names = leaderless.map { self.name($0).text }.joined(separator: ", ")
-            all.append("\(names) \(leaderless.count == 1 ? "runs and has" : "run and have") no leader yet")
+            all.append("\(names) \(leaderless.count == 1 ? "is" : "are") running without a leader")
         }
-        return all.isEmpty ? "every node is well" : all.joined(separator: "; ")
+        return all.isEmpty ? "all nodes are healthy" : all.joined(separator: "; ")
     }
 
     /// Nothing for a node that is well.
     func description(of index: Int, in world: AbstractCluster) -> String? {
         let node = world[index]
         if node.isCut {
-            return "\(self.name(index)) is cut off"
+            return "\(self.name(index)) is unreachable"
         }
         if self.kinds[index] == .broker, node.isDiskFull || node.hasOfflineDirectory {
             let troubles = [
                 node.isDiskFull ? "a full disk" : nil, node.hasOfflineDirectory ? "an offline log directory" : nil,
             ]
-            let state = node.phase == .down ? "is down" : "runs"
+            let state = node.phase == .down ? "is down" : "is running"
             return "\(self.name(index)) \(state) with \(troubles.compactMap { $0 }.joined(separator: " and "))"
         }
         guard node.phase == .down else {
             let isIsolated = self.controllers.contains(index) && node.isIsolated
-            return isIsolated ? "\(self.name(index)) is cut from the other controllers" : nil
+            return isIsolated ? "\(self.name(index)) is disconnected from the other controllers" : nil
         }
         guard self.kinds[index] == .member else {
             let isBehind = self.partitions.contains { $0.waits(despite: index, world) }

@@ -227,9 +227,9 @@ extension PropertyRules {
             case .fails:
                 Finding(
                     property: never.property,
-                    text: "in truth the condition did not hold: \(trouble())"
+                    text: "the condition was false in the actual cluster: \(trouble())"
                 )
-            case .unknown(let reason): Finding(property: never.property, text: "it cannot be told: \(reason)")
+            case .unknown(let reason): Finding(property: never.property, text: "the condition is unknown: \(reason)")
             }
         }
     }

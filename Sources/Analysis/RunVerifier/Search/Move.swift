@@ -65,8 +65,8 @@ enum Move: Hashable, Sendable {
             case .doubtfulAndDone, .doubtful: CommandReport(.inDoubt(reason: "the connection broke"))
             case .unreachable: CommandReport(.notSent(reason: "no connection"))
             case .stopped: CommandReport(.stopped)
-            case .neverSent: CommandReport(.notSent(reason: "the engine died before it"))
-            case .unheard: CommandReport(.inDoubt(reason: "the host cannot be asked"))
+            case .neverSent: CommandReport(.notSent(reason: "the engine crashed before sending it"))
+            case .unheard: CommandReport(.inDoubt(reason: "the host is unreachable"))
             }
         }
     }

@@ -164,22 +164,22 @@ final class SearchSetting: Sendable {
             let down = limit.nodes.filter { after[$0].isDownByUs }
             if down.count > limit.most {
                 let names = down.map { self.rules.name($0).text }.joined(separator: ", ")
-                findings.append(Finding(property: limit.property, text: "\(names) are down by our own doing"))
+                findings.append(Finding(property: limit.property, text: "the run has taken down \(names)"))
             }
         }
         for index in self.rules.kinds.indices where after[index].isHarmedByUs && !before[index].isHarmedByUs {
             guard after[index].holdsData, self.rules.kinds[index] != .broker else {
                 let name = self.rules.name(index)
-                let text = "\(name) had data of which no other copy is left, and an act of ours wiped it"
+                let text = "the run wiped \(name), which had the last copy of the data"
                 findings.append(Finding(property: .noDataIsLostByUs, text: text))
                 continue
             }
             let what =
                 before[index].holdsData
-                ? "\(self.rules.name(index)) is cut back to data that others began anew"
-                : "\(self.rules.name(index)) begins an empty history while another member holds the data"
+                ? "\(self.rules.name(index)) is truncated to a history that other members started from empty"
+                : "\(self.rules.name(index)) starts an empty history while another member holds the data"
             findings.append(
-                Finding(property: .noDataIsLostByUs, text: "\(what), after an act of ours started an empty member")
+                Finding(property: .noDataIsLostByUs, text: "\(what), after the run started an empty member")
             )
         }
         return findings

@@ -162,7 +162,7 @@ struct SearchShard: Sendable {
         self.statesByLuck[layer.luck] += 1
         self.fill(from: state, price)
         if self.choices.isEmpty, !self.places[Int(state.desk)].isOver {
-            let finding = Finding(property: .everyPathEnds, text: "nothing can happen any more")
+            let finding = Finding(property: .everyPathEnds, text: "the run is deadlocked")
             self.record([finding], index, 0, price: price, layer)
         }
         precondition(self.choices.count <= StateStore<SearchState>.choiceLimit, "a desk waits for too many answers")

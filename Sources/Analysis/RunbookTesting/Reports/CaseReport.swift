@@ -119,7 +119,7 @@ struct ExpectationChecker {
         if let wanted = self.expectation.ending, wanted.value != ending {
             let why = self.result.endingReason
             self.fail(
-                "expected the outcome \(wanted.value.rawValue), and it was \(ending.rawValue)"
+                "expected the outcome \(wanted.value.rawValue), but it was \(ending.rawValue)"
                     + (why.isEmpty ? "" : ": \(why)"),
                 at: wanted.span
             )
@@ -129,7 +129,7 @@ struct ExpectationChecker {
             if let index = words.firstIndex(where: { $0 != wanted.value }) {
                 let which = "run \(index + 1) of \(words.count)"
                 self.fail(
-                    "expected the outcome \(wanted.value.rawValue), and \(which) was \(words[index].rawValue)",
+                    "expected the outcome \(wanted.value.rawValue), but \(which) was \(words[index].rawValue)",
                     at: wanted.span
                 )
             }
@@ -143,7 +143,7 @@ struct ExpectationChecker {
         }
         // A run that hangs is no run that took the right path.
         if self.expectation.ending == nil, ending == .unfinished || ending == .notStarted {
-            self.fail("the run did not come to an end: \(self.result.verdict)", at: self.span)
+            self.fail("the run did not finish: \(self.result.verdict)", at: self.span)
         }
     }
 
@@ -152,12 +152,12 @@ struct ExpectationChecker {
         let shortest = self.result.runs.map(\.duration).min()
         let hasEnded = if case .unfinished = self.result.ending { false } else { true }
         if let most = self.expectation.endsWithin, length.map({ $0 > most.value || !hasEnded }) ?? true {
-            let what = length.map { hasEnded ? "took \($0)" : "had not ended after \($0)" } ?? "did not start"
-            self.fail("expected an end within \(most.value), and it \(what)", at: most.span)
+            let what = length.map { hasEnded ? "took \($0)" : "had not finished after \($0)" } ?? "did not start"
+            self.fail("expected the run to end within \(most.value), but it \(what)", at: most.span)
         }
         if let least = self.expectation.endsAfter, shortest.map({ $0 < least.value }) ?? true {
             self.fail(
-                "expected no end before \(least.value), and it "
+                "expected the run to take at least \(least.value), but it "
                     + (shortest.map { "took \($0)" } ?? "did not start"),
                 at: least.span
             )
@@ -167,10 +167,10 @@ struct ExpectationChecker {
     private mutating func judgeHarm() {
         let isExpected = self.expectation.harm?.value ?? false
         if let harm = self.result.harms.first, !isExpected {
-            self.fail("harm was done at T+\(harm.at.sinceBeginning): \(harm.text)", at: self.span)
+            self.fail("the run caused harm at T+\(harm.at.sinceBeginning): \(harm.text)", at: self.span)
         }
         if isExpected, self.result.harms.isEmpty, let span = self.expectation.harm?.span {
-            self.fail("expected harm, and none was done", at: span)
+            self.fail("expected harm, but the run caused none", at: span)
         }
     }
 
@@ -198,9 +198,9 @@ struct ExpectationChecker {
             let next =
                 indices.indices.contains(missing.before) ? self.text(at: indices[missing.before]) : "nothing more"
             let wanted = list.elements[missing.wanted]
-            self.fail("\(key): expected the \(noun) '\(wanted.value.text)', and there was \(next)", at: wanted.span)
+            self.fail("\(key): expected the \(noun) '\(wanted.value.text)', but found \(next)", at: wanted.span)
         } else if let surprise {
-            self.fail("\(key): nobody expected \(self.text(at: indices[surprise]))", at: list.span)
+            self.fail("\(key): unexpected \(self.text(at: indices[surprise]))", at: list.span)
         }
     }
 
@@ -232,7 +232,7 @@ extension SimulationResult {
     package var endingReason: String {
         switch self.ending {
         case .ended(_, let reason), .notStarted(let reason): reason.onOneLine
-        case .unfinished(let waits): "waits for \(waits.joined(separator: ", "))".onOneLine
+        case .unfinished(let waits): "waiting for \(waits.joined(separator: ", "))".onOneLine
         }
     }
 }

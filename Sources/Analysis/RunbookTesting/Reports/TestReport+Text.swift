@@ -21,7 +21,7 @@ extension TestReport {
             }
             if !file.mistakes.isEmpty {
                 // What they are is told where mistakes are told.
-                lines.append("  – not run: \(file.mistakes.count.counted("mistake"))")
+                lines.append("  – not run: \(file.mistakes.count.counted("error"))")
             }
         }
         for part in self.coverage.map(\.lines) + [[self.summary]] {
@@ -35,12 +35,12 @@ extension TestReport {
         let passed = self.cases.count - self.failed
         let failed = self.failed == 0 ? "none failed" : "\(self.failed) failed"
         let never = self.neverWalked
-        let transitions = never == 1 ? "1 transition was" : "\(never) transitions were"
+        let transitions = never == 1 ? "1 transition is" : "\(never) transitions are"
         let mistaken = self.files.count { !$0.mistakes.isEmpty }
-        let files = mistaken == 1 ? "1 file has mistakes" : "\(mistaken) files have mistakes"
+        let files = mistaken == 1 ? "1 file has errors" : "\(mistaken) files have errors"
         return "\(passed) of \(self.cases.count) cases passed, \(failed)"
             + (mistaken == 0 ? "" : "; \(files)")
-            + (never == 0 ? "" : "; \(transitions) never walked")
+            + (never == 0 ? "" : "; \(transitions) not covered")
     }
 }
 
@@ -49,8 +49,8 @@ extension Coverage {
         let never = self.neverWalked
         let excused = self.excused
         let counts = [
-            "\(self.walked.count) of \(self.transitions.count) transitions walked",
-            excused.isEmpty ? nil : "\(excused.count) cannot be", never.isEmpty ? nil : "never walked:",
+            "transition coverage: \(self.walked.count) of \(self.transitions.count)",
+            excused.isEmpty ? nil : "\(excused.count) excluded", never.isEmpty ? nil : "not covered:",
         ]
         let head = "\(self.plan.source): \(counts.compactMap { $0 }.joined(separator: ", "))"
         return [head]
@@ -73,7 +73,7 @@ extension CaseReport {
             lines.append("      \(failure.span.path):\(failure.span.start.line): \(failure.message)")
         }
         if self.seed != 1 {
-            lines.append("      with the seed \(self.seed)")
+            lines.append("      with random seed \(self.seed)")
         }
         return lines + [""] + self.comparison.table.map { "      " + $0 } + [""]
     }
@@ -93,7 +93,7 @@ extension [ComparisonRow] {
         let left = shown.map { $0.expected.shortened(to: Self.widestExpectation) }
         let width = (left + ["expected"]).map(\.count).max() ?? 0
         let momentWidth = moments.map(\.count).max() ?? 0
-        var lines = ["  \("expected".padded(to: width)) │ happened"]
+        var lines = ["  \("expected".padded(to: width)) │ actual"]
         for ((row, moment), text) in zip(zip(shown, moments), left) {
             let happened = row.mark == .missing ? "–" : row.happened.shortened(to: Self.widest)
             lines.append(

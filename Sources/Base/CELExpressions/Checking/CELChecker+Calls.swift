@@ -45,7 +45,7 @@ extension CELChecker {
                     .unknownFunction,
                     "unknown function '\(prefix)\(call.name)'",
                     at: receiver.range.lowerBound..<call.nameRange.upperBound,
-                    help: "there is \(siblings.prefix(4).map { "'\($0)'" }.joined(separator: ", "))",
+                    help: "available: \(siblings.prefix(4).map { "'\($0)'" }.joined(separator: ", "))",
                     slip: Suggestion.slip(for: prefix + call.name, among: siblings)
                 )
             }
@@ -69,7 +69,7 @@ extension CELChecker {
         if CELMacro.Name(rawValue: call.name) != nil, receiver == nil {
             return self.report(
                 .unknownFunction,
-                "'\(call.name)' is called on a list",
+                "'\(call.name)' must be called on a list",
                 at: call.nameRange,
                 help: "write list.\(call.name)(x, …)"
             )
@@ -117,7 +117,7 @@ extension CELChecker {
         for overload in overloads where !seen.contains(overload.description) {
             seen.append(overload.description)
         }
-        let help = "there is \(seen.prefix(4).joined(separator: ", "))\(seen.count > 4 ? ", …" : "")"
+        let help = "available: \(seen.prefix(4).joined(separator: ", "))\(seen.count > 4 ? ", …" : "")"
         // If the receiver alone rules everything out, the arguments are not to blame.
         if let receiver, overloads.allSatisfy({ !$0.takes(receiver: receiver) }) {
             return self.report(

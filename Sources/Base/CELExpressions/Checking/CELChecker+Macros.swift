@@ -36,9 +36,9 @@ extension CELChecker {
             if let key = macro.body, !body.isOrdered {
                 self.report(
                     .wrongType,
-                    "'\(self.snippet(key.range))' is \(body.resolved), which has no order",
+                    "'\(self.snippet(key.range))' is \(body.resolved), which cannot be sorted",
                     at: key.range,
-                    help: "sort by a number, a text, a duration or a moment"
+                    help: "sort by a number, a string, a duration or a timestamp"
                 )
             }
             return isSpoiled ? .error : .list(parts.first)
@@ -114,7 +114,7 @@ extension CELChecker {
                 .wrongType,
                 "'?' needs an optional, but '\(self.snippet(operand.range))' is \(type.resolved)",
                 at: operand.range,
-                help: "leave out the '?', or write optional.of(…)"
+                help: "remove the '?', or write optional.of(…)"
             )
         }
     }
@@ -141,10 +141,10 @@ extension CELChecker {
         switch function {
         case "duration" where CELDuration(parsing: text) == nil:
             let help = "write 500ms, 30s, 5m or 2h30m, at most 292 years"
-            self.report(.wrongArguments, "'\(text.prefix(64))' cannot be read as duration", at: node.range, help: help)
+            self.report(.wrongArguments, "'\(text.prefix(64))' is not a valid duration", at: node.range, help: help)
         case "timestamp" where CELTimestamp(parsing: text) == nil:
             let help = "write it like 2024-05-01T12:00:00Z, in the years 1 to 9999"
-            self.report(.wrongArguments, "'\(text.prefix(64))' cannot be read as timestamp", at: node.range, help: help)
+            self.report(.wrongArguments, "'\(text.prefix(64))' is not a valid timestamp", at: node.range, help: help)
         default: break
         }
     }

@@ -21,7 +21,7 @@ extension CELChecker {
             return nil
         }
         switch actual {
-        case .list, .map, .string: return "write size(…) > 0 to ask whether there is anything in it"
+        case .list, .map, .string: return "write size(…) > 0 to check that it is not empty"
         case .int, .uint, .double: return "compare it with a number"
         default: return nil
         }
@@ -59,7 +59,7 @@ extension CELChecker {
             .wrongType,
             "the two sides of ':' are \(first.resolved) and \(second.resolved)",
             at: yes.range.lowerBound..<no.range.upperBound,
-            help: "make them one type, or write dyn(…) around one"
+            help: "give both the same type, or wrap one in dyn(…)"
         )
     }
 
@@ -126,7 +126,7 @@ extension CELChecker {
         let whole = "\(self.snippet(operand.range)) \(symbol.rawValue) \(self.snippet(right.range))"
         self.report(
             .wrongType,
-            "'!' is about '\(self.snippet(operand.range))' alone, which is \(first.resolved)",
+            "'!' applies only to '\(self.snippet(operand.range))', which is \(first.resolved)",
             at: node.range,
             help: "write !(\(whole))"
         )
@@ -148,21 +148,21 @@ extension CELChecker {
             }
         }
         if case .list = first, second.isNumber {
-            return "write size(…) for how many there are"
+            return "write size(…) to count its elements"
         }
         if case .list = second, first.isNumber {
-            return "write size(…) for how many there are"
+            return "write size(…) to count its elements"
         }
         if first == .duration || second == .duration {
             return "write duration('30s') for a duration"
         }
         if case .record(let record) = first.isRecord ? first : second, let field = record.fields.first {
-            return "name a field of it, such as '\(field.name)'"
+            return "select one of its fields, such as '\(field.name)'"
         }
         if first == .bool || second == .bool {
-            return "conditions are joined by '&&' and '||'; write (… ? 1 : 0) to count with one"
+            return "join conditions with '&&' or '||'; to count a condition, write (… ? 1 : 0)"
         }
-        return "make both sides one type"
+        return "give both sides the same type"
     }
 
     /// The type of the result, or `nil` if there is no such operation.

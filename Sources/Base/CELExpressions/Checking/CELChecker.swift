@@ -52,7 +52,7 @@ struct CELChecker {
         case (.bool, .int), (.bool, .uint), (.bool, .double): return "compare it, such as \(text) > 0"
         case (.bool, .string): return "compare it, such as \(text) == 'ready'"
         case (.bool, .duration): return "compare it, such as \(text) > duration('30s')"
-        case (.bool, .list): return "ask for its elements, such as size(\(text)) > 0 or \(text).all(x, …)"
+        case (.bool, .list): return "test its elements, such as size(\(text)) > 0 or \(text).all(x, …)"
         case (.string, .int), (.string, .uint), (.string, .double), (.string, .bool): return "write string(\(text))"
         case (.duration, _): return "write a duration, such as 30s or duration('30s')"
         default: return "write an expression that yields \(expected)"
@@ -70,7 +70,7 @@ struct CELChecker {
             return nil
         }
         if type.fits(element) {
-            return "write [\(self.snippet(root.range))], a list of one"
+            return "write [\(self.snippet(root.range))] to make a list of one element"
         }
         // A result is not the node that it is about, and has it.
         if let field = Self.field(of: type, that: element) {
@@ -180,7 +180,7 @@ struct CELChecker {
                 ? "it is a function; write \(name)(…)"
                 : fields.count > 1
                     ? "did you mean \(fields.map { "'\($0)'" }.joined(separator: " or "))?"
-                    : names.isEmpty ? nil : "the names here are \(known)",
+                    : names.isEmpty ? nil : "available names: \(known)",
             slip: isFunction || fields.count > 1
                 ? nil
                 : fields.first.map { CELProblem.Typo(written: name, meant: $0) }

@@ -122,7 +122,7 @@ struct CELLexer {
         let magnitude = isHexadecimal ? UInt64(digits.dropFirst(2), radix: 16) : UInt64(digits)
         guard let magnitude else {
             let problem = isHexadecimal && digits.utf8.count == 2 ? "has no digits" : "does not fit into 64 bits"
-            let help = "write a number up to 9223372036854775807, with a 'u' behind it up to 18446744073709551615"
+            let help = "the largest number is 9223372036854775807, or 18446744073709551615 with the suffix 'u'"
             self.report("'\(digits)' \(problem)", at: start..<self.position, help: help)
             return self.append(.invalid, from: start)
         }
@@ -153,7 +153,7 @@ struct CELLexer {
         let word = self.text(start..<self.position)
         let help =
             CELDuration(parsing: word) == nil
-            ? "write digits alone, or a name that begins with a letter" : "write duration('\(word)')"
+            ? "write only digits, or a name that begins with a letter" : "write duration('\(word)')"
         self.report("'\(word)' is not a number", at: start..<self.position, help: help)
         self.append(.invalid, from: start)
     }
@@ -186,7 +186,7 @@ struct CELLexer {
             self.report(
                 "'\(self.text(start..<self.position))' is not a quoted name",
                 at: start..<self.position,
-                help: "between backticks stand letters, digits and _ . - / or spaces"
+                help: "a quoted name may contain letters, digits, spaces and _ . - /"
             )
             return self.append(.invalid, from: start)
         }
@@ -205,10 +205,10 @@ struct CELLexer {
         switch self.bytes[start] {
         case UInt8(ascii: "=") where self.peek(1) == UInt8(ascii: ">"): help = "write '>=', or 'x, …' for a variable"
         case UInt8(ascii: "="): meant = "=="
-        case UInt8(ascii: "$"): help = "names stand here without '$'"
+        case UInt8(ascii: "$"): help = "write the name without '$'"
         case UInt8(ascii: "&"): meant = "&&"
         case UInt8(ascii: "|"): meant = "||"
-        case 0x80...: help = "names have letters from a to z, digits and _"
+        case 0x80...: help = "a name may contain the letters a to z, digits and _"
         default: break
         }
         // A run of strangers is one problem; its bytes may be the parts of one character.

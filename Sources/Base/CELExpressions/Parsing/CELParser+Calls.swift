@@ -69,7 +69,7 @@ extension CELParser {
                 self.report(
                     "'has' needs one field, such as has(a.b)",
                     at: arguments.first?.range ?? range,
-                    help: "it tells whether a field or a key is there"
+                    help: "'has' tests whether a field or key exists"
                 )
             }
             return self.invalid(at: range)

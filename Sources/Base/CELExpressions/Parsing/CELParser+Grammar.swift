@@ -152,7 +152,7 @@ extension CELParser {
         self.report(
             "'\(self.text(range))' does not fit into an int",
             at: range,
-            help: "an int has 64 bits with sign; write 'u' behind it for a uint"
+            help: "an int is a signed 64-bit number; add the suffix 'u' for a uint"
         )
         return self.invalid(at: range)
     }
@@ -197,7 +197,7 @@ extension CELParser {
     }
 
     private mutating func refuseOperand(_ token: CELToken) -> CELNode {
-        let help = token.isEnd ? nil : "a value, a name or '(' can stand here"
+        let help = token.isEnd ? nil : "expected a value, a name or '('"
         self.report(
             token.isEnd ? "the expression ends too early" : "unexpected \(self.name(of: token))",
             at: token.isEnd ? self.endRange : token.range,
@@ -234,7 +234,11 @@ extension CELParser {
         case "false": return CELNode(.literal(.bool(false)), token.range)
         case "null": return CELNode(.literal(.null), token.range)
         case "in":
-            self.report("unexpected 'in'", at: token.range, help: "'in' stands between a value and a list")
+            self.report(
+                "unexpected 'in'",
+                at: token.range,
+                help: "'in' needs a value on its left and a list on its right"
+            )
             return self.invalid(at: token.range)
         case "not" where self.isAtOperand:
             self.report("unexpected 'not'", at: token.range, slip: CELProblem.Typo(written: name, meant: "!"))

@@ -23,9 +23,9 @@ struct CELParser {
             self.problems = [
                 CELProblem(
                     .limit,
-                    "the expression has \(range.count) bytes, and \(CELLimits.textBytes) is the most",
+                    "the expression has \(range.count) bytes; the limit is \(CELLimits.textBytes)",
                     at: range,
-                    help: "name parts of it and use the names"
+                    help: "split it into parts with a 'set' step"
                 )
             ]
             return
@@ -238,7 +238,7 @@ struct CELParser {
         self.report(
             "the expression is nested more than \(CELLimits.nesting) levels deep",
             at: range,
-            help: "name parts of it and use the names",
+            help: "split it into parts with a 'set' step",
             .limit
         )
     }

@@ -79,7 +79,7 @@ struct CELStringLiteral {
                 .syntax,
                 self.opening.isBytes ? "bytes literal is never closed" : "string is never closed",
                 at: self.opening.start..<self.position,
-                help: "it begins here and needs the same \(quotes) at its end"
+                help: "add the matching \(quotes) at its end"
             )
         )
         return self.position
@@ -143,7 +143,7 @@ struct CELStringLiteral {
                 .syntax,
                 "'\(word)' is not an escape sequence",
                 at: start..<self.position,
-                help: "write '\\\\' for a backslash, or begin the string with r to take it as it is"
+                help: "write '\\\\' for a backslash, or prefix the string with r for a raw string"
             )
         )
     }

@@ -13,7 +13,7 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
         self.offset = offset
     }
 
-    package var description: String { "not JSON at byte \(self.offset): \(self.message)" }
+    package var description: String { "invalid JSON at byte \(self.offset): \(self.message)" }
 }
 
 /// How much JSON a stranger may send.
@@ -64,7 +64,7 @@ private struct JSONParser {
     mutating func document() throws(JSONError) -> JSON {
         let value = try self.value()
         self.skipSpace()
-        guard self.index == self.bytes.count else { throw self.error("there is more text behind the value") }
+        guard self.index == self.bytes.count else { throw self.error("unexpected text after the value") }
         return value
     }
 
@@ -79,7 +79,7 @@ private struct JSONParser {
         case UInt8(ascii: "t"): return try self.word("true", .bool(true))
         case UInt8(ascii: "f"): return try self.word("false", .bool(false))
         case UInt8(ascii: "n"): return try self.word("null", .null)
-        default: throw self.error("no value starts like this")
+        default: throw self.error("expected a value")
         }
     }
 
@@ -145,7 +145,7 @@ extension JSONParser {
         let count = word.utf8CodeUnitCount
         guard self.index + count <= self.bytes.count,
             (0..<count).allSatisfy({ self.bytes[self.index + $0] == word.utf8Start[$0] })
-        else { throw self.error("no value starts like this") }
+        else { throw self.error("expected a value") }
         self.index += count
         return value
     }
@@ -172,7 +172,7 @@ extension JSONParser {
             return .int(value)
         }
         guard let value = Double(text), value.isFinite else {
-            throw JSONError("no double holds this number", at: start)
+            throw JSONError("the number is out of range", at: start)
         }
         return .double(value)
     }
@@ -229,7 +229,7 @@ extension JSONParser {
         case UInt8(ascii: "r"): return "\r"
         case UInt8(ascii: "t"): return "\t"
         case UInt8(ascii: "u"): return try self.unicodeEscape(at: start)
-        default: throw JSONError("no escape looks like this", at: start)
+        default: throw JSONError("invalid escape sequence", at: start)
         }
     }
 
@@ -237,12 +237,12 @@ extension JSONParser {
         let unit = try self.fourHexDigits()
         if let scalar = Unicode.Scalar(unit) { return scalar }
         guard (0xD800..<0xDC00).contains(unit), self.take(UInt8(ascii: "\\")), self.take(UInt8(ascii: "u")) else {
-            throw JSONError("half of a surrogate pair", at: start)
+            throw JSONError("unpaired surrogate", at: start)
         }
         let second = try self.fourHexDigits()
         guard (0xDC00..<0xE000).contains(second),
             let scalar = Unicode.Scalar(0x10000 + (unit - 0xD800) << 10 + (second - 0xDC00))
-        else { throw JSONError("half of a surrogate pair", at: start) }
+        else { throw JSONError("unpaired surrogate", at: start) }
         return scalar
     }
 

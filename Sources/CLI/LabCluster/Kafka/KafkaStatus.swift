@@ -36,11 +36,11 @@ package struct KafkaStatus: Hashable, Sendable {
     /// Everything that keeps the cluster from being healthy.
     var problems: [String] {
         var problems = self.controllers.filter { $0.leads == nil || !$0.sshd.isRunning }.map {
-            "controller \($0.name) does not answer"
+            "controller \($0.name) is not responding"
         }
         let answering = self.views.count { $0 != nil }
         if answering < self.views.count {
-            problems.append("\(answering) of \(self.views.count) brokers answer")
+            problems.append("\(answering) of \(self.views.count) brokers are responding")
         } else if self.registered < self.views.count {
             problems.append("\(self.registered) of \(self.views.count) brokers are registered")
         }

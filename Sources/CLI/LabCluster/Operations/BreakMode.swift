@@ -18,15 +18,15 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
     /// What it does, for a list of modes.
     package var summary: String {
         switch self {
-        case .member: "kills one member; the quorum holds"
+        case .member: "kills one member; the quorum remains"
         case .quorum: "kills a majority; their data is intact"
         case .data: "kills a majority and empties their disks"
-        case .blackout: "kills all members and empties the disks of a majority, so that the order of starting decides"
-        case .cut: "cuts a majority off the network; they live on, and nobody gets an answer from them"
-        case .hang: "freezes the leader; its host answers"
-        case .disk: "kills one member and spoils its snapshots, so that it cannot start again"
-        case .tornLog: "kills one member in the middle of a write to its log, which it survives"
-        case .broker: "kills one broker; the ensemble is well"
+        case .blackout: "kills all members and empties the disks of a majority, so that the start order matters"
+        case .cut: "disconnects a majority from the network; they keep running but do not respond"
+        case .hang: "freezes the leader's process; its host still responds"
+        case .disk: "kills one member and corrupts its snapshots, so that it cannot start again"
+        case .tornLog: "kills one member during a write to its log; it can recover from this"
+        case .broker: "kills one broker; the ensemble stays healthy"
         case .cascade: "kills a majority of the brokers"
         case .consumer: "kills the consumer of a lab with real brokers, so that its group falls behind"
         }

@@ -80,12 +80,15 @@ extension LabCluster {
         guard !hosts.isEmpty else {
             throw LabError(
                 .badOption,
-                "this practice cluster has no brokers; 'selfheal lab up --brokers 3' starts some"
+                "this lab has no brokers; start one with 'selfheal lab up --brokers 3'"
             )
         }
         if let names {
             guard !names.isEmpty else {
-                throw LabError(.badOption, "name at least one member to break, or none to have them chosen")
+                throw LabError(
+                    .badOption,
+                    "name at least one member to break, or omit the option to choose automatically"
+                )
             }
             var victims: [LabRecord.Host] = []
             for name in names {
@@ -126,12 +129,12 @@ extension LabCluster {
     ) async throws(LabError) -> [String] {
         try await Concurrently.map(hosts) { (host) async throws(LabError) in
             guard let process = self.process(service, on: host.name), process.state != .down else {
-                return "\(host.name) was down already"
+                return "\(host.name) was already down"
             }
             return try await Blocking.run { () throws(LabError) in
                 process.send(SIGKILL)
                 guard process.waitUntilGone(until: .now + Self.signalPatience) else {
-                    throw LabError(.leftovers, "\(host.name) (pid \(process.pid)) does not die")
+                    throw LabError(.leftovers, "\(host.name) (pid \(process.pid)) could not be killed")
                 }
                 return "killed \(host.name) (pid \(process.pid))"
             }
@@ -142,12 +145,12 @@ extension LabCluster {
         try await Concurrently.map(hosts) { (host) async throws(LabError) in
             let service = self.brokers.contains(host) ? .kafka : self.record.voterService
             guard let process = self.process(service, on: host.name), process.state != .down else {
-                return "\(host.name) was down already"
+                return "\(host.name) was already down"
             }
             return try await Blocking.run { () throws(LabError) in
                 process.send(SIGSTOP)
                 guard process.waitUntilFrozen(until: .now + Self.signalPatience) else {
-                    throw LabError(.timedOut, "\(host.name) (pid \(process.pid)) does not stand still")
+                    throw LabError(.timedOut, "\(host.name) (pid \(process.pid)) could not be frozen")
                 }
                 return "froze \(host.name) (pid \(process.pid))"
             }

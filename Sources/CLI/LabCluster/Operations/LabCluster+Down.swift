@@ -28,7 +28,7 @@ extension LabCluster {
         let ended = try await Blocking.run { () throws(LabError) in
             try Self.endProcesses(of: layout)
         }
-        progress("ended \(ended) processes")
+        progress("stopped \(ended) processes")
         try await LogDisks.unmountAll(of: layout)
         try await Blocking.run { () throws(LabError) in
             try Self.removeFolder(layout)
@@ -49,8 +49,8 @@ extension LabCluster {
             guard !processes.contains(where: { ancestry.contains($0.identity.pid) }) else {
                 throw LabError(
                     .insideLab,
-                    "this command runs on a host of the practice cluster in '\(layout.folder)' and would end itself; "
-                        + "run it from outside"
+                    "this command is running on a host of the lab in '\(layout.folder)' and would stop "
+                        + "itself; run it outside the lab"
                 )
             }
             let identities = processes.map(\.identity)
@@ -84,8 +84,8 @@ extension LabCluster {
         guard left.isEmpty else {
             throw LabError(
                 .leftovers,
-                "the processes \(left.joined(separator: ", ")) of '\(layout.folder)' cannot be ended; "
-                    + "the folder is kept, so that 'selfheal lab down\(layout.option)' can be tried again"
+                "the processes \(left.joined(separator: ", ")) of '\(layout.folder)' could not be stopped; "
+                    + "the directory was kept, so you can run 'selfheal lab down\(layout.option)' again"
             )
         }
         return ended.count

@@ -51,7 +51,7 @@ extension LabCluster {
     ) async throws(LabError) -> [String] {
         var acts: [String] = []
         var nextStart = ContinuousClock.now
-        try await Waiting.until("the practice cluster is healthy", within: limit, every: self.checkInterval) {
+        try await Waiting.until("the lab is healthy", within: limit, every: self.checkInterval) {
             () async -> Waiting.Look in
             do throws(LabError) {
                 if ContinuousClock.now >= nextStart {
@@ -88,7 +88,7 @@ extension LabCluster {
                     process.send(SIGCONT)
                 }
                 if !frozen.isEmpty {
-                    acts.append("woke \(frozen.count) processes of \(host.name)")
+                    acts.append("resumed \(frozen.count) processes of \(host.name)")
                 }
             }
             return acts
@@ -109,7 +109,7 @@ extension LabCluster {
         try Files.replace(folder.orphans, with: Array(lines.joined().utf8))
         listener.send(SIGKILL)
         guard listener.waitUntilGone(until: .now + Self.signalPatience) else {
-            throw LabError(.leftovers, "the SSH server (pid \(listener.pid)) does not die")
+            throw LabError(.leftovers, "the SSH server (pid \(listener.pid)) could not be killed")
         }
     }
 
@@ -124,7 +124,7 @@ extension LabCluster {
             case .intact: holders.append(host)
             case .lost, .damaged: others.append(host)
             case .unknown(let reason):
-                throw LabError(.file, "the disk of \(host.name) cannot be judged: \(reason)")
+                throw LabError(.file, "the state of the disk of \(host.name) is unknown: \(reason)")
             }
         }
         return (holders, others)
@@ -145,7 +145,7 @@ extension LabCluster {
         within limit: Duration
     ) async throws(LabError) {
         for host in hosts {
-            try await Waiting.until("\(host.name) answers", within: limit) { () async -> Waiting.Look in
+            try await Waiting.until("\(host.name) responds", within: limit) { () async -> Waiting.Look in
                 let answer = await self.client(of: host).ask()
                 return answer.isServing || (answer == .notServing && !serving) ? .done : .notYet(answer.description)
             }
@@ -153,7 +153,7 @@ extension LabCluster {
     }
 
     package func waitUntilHealthy(within limit: Duration) async throws(LabError) {
-        try await Waiting.until("the practice cluster is healthy", within: limit, every: self.checkInterval) {
+        try await Waiting.until("the lab is healthy", within: limit, every: self.checkInterval) {
             await self.health()
         }
     }

@@ -39,7 +39,7 @@ extension LabCluster {
         progress: @escaping @Sendable (String) -> Void
     ) async throws(LabError) -> LabCluster {
         var record = try Self.plan(options)
-        progress("hosts on 127.0.\(record.network).x, everything in \(layout.folder)")
+        progress("hosts on 127.0.\(record.network).x, files in \(layout.folder)")
         let texts = HostConfiguration(layout: layout, options: options, programs: programs, record: record)
         try texts.writeHosts()
         try await texts.writeKafka()
@@ -59,7 +59,7 @@ extension LabCluster {
             progress("started \(record.members.count) ZooKeepers and \(record.hosts.count) sshd")
             try await cluster.waitUntilAnswering(cluster.members, serving: true, within: options.startTimeout)
             let leader = try await cluster.write(tree, within: options.startTimeout)
-            progress("\(leader.name) leads; wrote \(tree.count) znodes")
+            progress("\(leader.name) is the leader; wrote \(tree.count) znodes")
         }
         // A broker exits if it starts without a quorum, so the brokers start last.
         try await cluster.startKafka(within: options.startTimeout, progress: progress)
@@ -146,7 +146,7 @@ extension LabCluster {
         try await Concurrently.forEach(keys) { (path, comment) async throws(LabError) in
             try await ChildProcess.succeed(
                 [programs.sshKeygen, "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", path],
-                doing: "making the key '\(path)'"
+                doing: "generating the key '\(path)'"
             )
         }
         var record = self.record
@@ -164,7 +164,7 @@ extension LabCluster {
         let path = self.layout.host(host.name).hostKey + ".pub"
         let words = (Files.readText(path) ?? "").split(whereSeparator: \.isWhitespace)
         guard words.count >= 2 else {
-            throw LabError(.file, "'\(path)' holds no key")
+            throw LabError(.file, "'\(path)' contains no key")
         }
         var host = host
         host.hostKey = "\(words[0]) \(words[1])"
@@ -180,10 +180,10 @@ extension LabCluster {
         within limit: Duration
     ) async throws(LabError) -> LabRecord.Host {
         var leader: LabRecord.Host?
-        try await Waiting.until("a leader takes the znodes", within: limit) { () async -> Waiting.Look in
+        try await Waiting.until("a leader accepts the znodes", within: limit) { () async -> Waiting.Look in
             leader = await self.leader()
             guard let leader else {
-                return .notYet("none of the members leads; their logs are in \(self.layout.hosts)/*/log")
+                return .notYet("no member is the leader; their logs are in \(self.layout.hosts)/*/log")
             }
             do throws(LabError) {
                 try await self.client(of: leader).write(tree)
@@ -193,7 +193,7 @@ extension LabCluster {
             }
         }
         guard let leader else {
-            throw LabError(.timedOut, "none of the members leads")
+            throw LabError(.timedOut, "no member is the leader")
         }
         return leader
     }

@@ -69,9 +69,9 @@ extension LabStatus {
             }
             // Members that still say that they serve count for nothing without one who leads them, or if nobody can read there.
             switch self.leaders.count {
-            case 0: return "quorum lost: \(serving), and none of them leads"
+            case 0: return "quorum lost: \(serving), and there is no leader"
             case 1: return "quorum lost: \(serving), and too few of them can be read"
-            default: return "quorum lost: \(serving), and \(self.leaders.count) of them say that they lead"
+            default: return "quorum lost: \(serving), and \(self.leaders.count) of them claim to be the leader"
             }
         case .dataLost:
             let faults = self.serving.compactMap { member -> String? in

@@ -93,7 +93,7 @@ enum ChildProcess {
     ) throws(LabError) -> (child: pid_t, output: Int32) {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else {
-            throw LabError(.couldNotStart, "no pipe for \(arguments[0]): \(Files.reason())")
+            throw LabError(.couldNotStart, "cannot create a pipe for \(arguments[0]): \(Files.reason())")
         }
         // Our own children close everything anyway; this is for whatever else this process may start.
         for end in ends {

@@ -85,7 +85,7 @@ enum Files {
 
     static func makeFolder(_ path: String) throws(LabError) {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else {
-            throw LabError(.file, "the folder '\(path)' cannot be made: \(Self.reason())")
+            throw LabError(.file, "the directory '\(path)' cannot be created: \(Self.reason())")
         }
     }
 

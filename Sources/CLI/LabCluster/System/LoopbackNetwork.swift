@@ -55,8 +55,8 @@ enum LoopbackNetwork {
         }
         throw LabError(
             .portTaken,
-            "every loopback network has a port in use, the last one looked at \(reason); stop what listens on all "
-                + "addresses at that port, or choose other ports"
+            "a port is in use on every loopback network (last tried: \(reason)); stop the process that "
+                + "listens on all addresses at that port, or choose other ports"
         )
     }
 

@@ -40,7 +40,7 @@ struct NetworkCut: Sendable {
             }
         } while ContinuousClock.now < end && !self.processes().allSatisfy(\.isFrozen)
         guard self.processes().allSatisfy(\.isFrozen) else {
-            throw LabError(.timedOut, "the processes of \(self.host.name) do not stand still")
+            throw LabError(.timedOut, "the processes of \(self.host.name) could not be frozen")
         }
         let ports = self.record.ports
         let own =
@@ -49,7 +49,7 @@ struct NetworkCut: Sendable {
         for port in [ports.ssh] + own {
             try self.fillQueue(port)
         }
-        return "cut \(self.host.name) off (\(processes.count) processes stand still)"
+        return "disconnected \(self.host.name) (\(processes.count) processes frozen)"
     }
 
     private func processes() -> [ProcessTable.Entry] {
@@ -79,7 +79,8 @@ struct NetworkCut: Sendable {
         }
         throw LabError(
             .timedOut,
-            "\(self.host.name) still takes connections at port \(port) after \(Self.queueLimit) of them"
+            "\(self.host.name) still accepts connections on port \(port) after \(Self.queueLimit) attempts "
+                + "to fill its queue"
         )
     }
 

@@ -48,8 +48,8 @@ package struct Programs: Hashable, Sendable, Codable {
         guard missing.isEmpty else {
             throw LabError(
                 .programMissing,
-                "the practice cluster needs \(missing.joined(separator: " and ")); install with: "
-                    + "apt-get install --no-install-recommends \(packages.joined(separator: " "))"
+                "the lab needs \(missing.joined(separator: " and ")); install with: apt-get install "
+                    + "--no-install-recommends \(packages.joined(separator: " "))"
             )
         }
         return resolved

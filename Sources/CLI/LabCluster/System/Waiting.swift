@@ -22,7 +22,7 @@ enum Waiting {
         let end = ContinuousClock.now + limit
         while case .notYet(let reason) = await look() {
             guard ContinuousClock.now < end else {
-                throw LabError(.timedOut, "waited \(limit) until \(what), in vain: \(reason)")
+                throw LabError(.timedOut, "timed out after \(limit) waiting until \(what): \(reason)")
             }
             do {
                 try await Task.sleep(for: interval)

@@ -34,7 +34,7 @@ struct MemberDisk: Sendable {
     func spoilSnapshots() throws(LabError) -> String {
         let snapshots = Self.files("snapshot.", in: self.dataFolder)
         guard !snapshots.isEmpty else {
-            throw LabError(.file, "\(self.name) has no snapshot in '\(self.dataFolder)' to spoil")
+            throw LabError(.file, "\(self.name) has no snapshot in '\(self.dataFolder)' to corrupt")
         }
         for path in snapshots {
             guard var bytes = Files.read(path), !bytes.isEmpty else {
@@ -58,7 +58,7 @@ struct MemberDisk: Sendable {
             try Files.write(path, Array(bytes[..<(last.lowerBound + last.count / 2)]))
             return "cut the last record of \(path) of \(self.name) in half"
         }
-        throw LabError(.file, "\(self.name) has no record in '\(self.logFolder)' to tear")
+        throw LabError(.file, "\(self.name) has no record in '\(self.logFolder)' to truncate")
     }
 
     /// Where the last record of a sound log lies.

@@ -20,7 +20,7 @@ struct VoteArguments: ParsableArguments {
     var digest: String?
 
     @Option(
-        name: [.customLong("comment"), .customLong("because")],
+        name: [.customLong("comment"), .customLong("reason"), .customLong("because")],
         help: "The reason, which is recorded in the journal."
     )
     var comment = ""

@@ -42,7 +42,7 @@ struct Check: ParsableCommand {
 
     func validate() throws {
         guard !self.watch || self.format == .text else {
-            throw ValidationError("--watch prints text: take --format away")
+            throw ValidationError("--watch cannot be used with --format")
         }
     }
 

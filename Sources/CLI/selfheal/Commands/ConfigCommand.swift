@@ -67,7 +67,7 @@ extension ConfigCheck {
                 }
                 if !isKnown {
                     var diagnostic = diagnostic
-                    diagnostic.notes.append(Diagnostic.Note(message: "this is so in the environment '\(name)'"))
+                    diagnostic.notes.append(Diagnostic.Note(message: "in the environment '\(name)'"))
                     found.append(diagnostic)
                 }
             }

@@ -70,7 +70,10 @@ final class DemoDaemon: Sendable {
         for await entry in self.entries where events.contains(entry.event) {
             return entry
         }
-        Terminal.say("the watch ended, or \(Self.patience) were over; 'selfheal lab status' shows the cluster")
+        Terminal.say(
+            "the daemon exited, or the demo timed out after \(Self.patience); run 'selfheal lab status' to see "
+                + "the cluster"
+        )
         throw ExitCode.weFailed
     }
 

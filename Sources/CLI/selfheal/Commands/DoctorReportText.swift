@@ -26,13 +26,13 @@ struct DoctorReportText {
                     switch channel.finding.grade {
                     case .fine, .note: channel.finding.says
                     case .unknown: "not checked"
-                    case .wrong: channel.missing.isEmpty ? "FAILED" : "NOT COMPLETE"
+                    case .wrong: channel.missing.isEmpty ? "FAILED" : "INCOMPLETE"
                     }
                 lines.append(Self.line("channel", "\(channel.name) (\(channel.kind)): \(state)"))
             }
             parts.append(lines.joined(separator: "\n"))
         } else {
-            parts.append("no configuration: hosts, store and channels were not looked at; name it with --config")
+            parts.append("no configuration: hosts, store and channels were not checked; pass one with --config")
         }
         return (parts + [self.findings]).joined(separator: "\n\n")
     }
@@ -48,7 +48,7 @@ struct DoctorReportText {
             let package =
                 switch library.facts.package {
                 case .debian(_, let revision): revision.text
-                case .none: "of no package"
+                case .none: "not packaged"
                 case .unknown: "unknown"
                 }
             let open = library.defects.filter { $0.state == .open }
@@ -57,7 +57,7 @@ struct DoctorReportText {
             let words = [
                 "\(library.defects.count - open.count - unknown) of \(library.defects.count) fixed",
                 open.count > harmless ? "\(open.count - harmless) OPEN" : "",
-                harmless > 0 ? "\(harmless) of no harm" : "", unknown > 0 ? "\(unknown) unknown" : "",
+                harmless > 0 ? "\(harmless) not applicable" : "", unknown > 0 ? "\(unknown) unknown" : "",
             ]
             let version = (library.facts.version ?? "unknown") + with
             let defects = words.filter { !$0.isEmpty }.joined(separator: ", ")
@@ -90,11 +90,11 @@ struct DoctorReportText {
                 indent: 4
             )
             if let cure = finding.cure {
-                lines += TextWrap.lines("    do: \(cure)", self.width, indent: 8)
+                lines += TextWrap.lines("    fix: \(cure)", self.width, indent: 8)
             }
         }
         let count = self.examination.problems.count
-        let verdict = count == 0 ? "nothing is wrong" : count == 1 ? "1 thing is wrong" : "\(count) things are wrong"
+        let verdict = count == 0 ? "no problems found" : count == 1 ? "1 problem found" : "\(count) problems found"
         return (lines + [verdict]).joined(separator: "\n")
     }
 }

@@ -192,7 +192,7 @@ extension Diagnostic {
             severity: .error,
             message: "standard input cannot be read: \(reason)",
             span: .wholeFile("standard input"),
-            help: "'-' stands for an expression that is sent in: echo '1 + 1' | selfheal eval -"
+            help: "'-' reads the expression from standard input: echo '1 + 1' | selfheal eval -"
         )
     }
 

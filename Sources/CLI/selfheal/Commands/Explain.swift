@@ -15,11 +15,11 @@ struct Explain: ParsableCommand {
 
     func run() throws {
         guard let code = Self.code(self.code) else {
-            Terminal.say("'\(self.code)' is no code; codes look like RB0207")
+            Terminal.say("'\(self.code)' is not a diagnostic code; codes look like RB0207")
             throw ExitCode.askedWrongly
         }
         guard let page = DiagnosticPages.page(code) else {
-            Terminal.say("there is no \(code)")
+            Terminal.say("unknown diagnostic code \(code)")
             throw ExitCode.answerIsNo
         }
         Terminal.output(page)

@@ -44,7 +44,7 @@ struct Graph: AsyncParsableCommand {
     private func drawSVG(_ text: String, of plan: Plan) async throws {
         let count = plan.regions.reduce(0) { $0 + $1.states.count }
         guard count <= Self.stepLimit else {
-            Terminal.say("\(count) steps are too many to draw; at most \(Self.stepLimit)")
+            Terminal.say("\(count) steps are too many to draw; the limit is \(Self.stepLimit)")
             throw ExitCode.answerIsNo
         }
         do {
@@ -61,7 +61,7 @@ struct Graph: AsyncParsableCommand {
             }
             Terminal.write(result.standardOutput, to: STDOUT_FILENO)
         } catch let error as SubprocessError where error.code == .executableNotFound {
-            Terminal.say("Graphviz is not installed: apt-get install graphviz, or take '--format dot'")
+            Terminal.say("Graphviz is not installed; run 'apt-get install graphviz', or use '--format dot'")
             throw ExitCode.weFailed
         }
     }

@@ -48,15 +48,27 @@ struct Incidents: ParsableCommand {
     private var folder: String { self.incidentFolder ?? SharedFiles.folder("examples/incidents") }
     private var runbooks: String { self.runbookFolder ?? SharedFiles.folder("runbooks") }
 
+    /// Identifies an incident's two files, following links; `nil` if one is missing.
+    private func inodes(of name: String) -> [ino_t]? {
+        let inodes = [Self.ending, ".yaml"].compactMap { suffix in
+            var status = stat()
+            return stat("\(self.folder)/\(name)\(suffix)", &status) == 0 ? status.st_ino : nil
+        }
+        return inodes.count == 2 ? inodes : nil
+    }
+
     func run() throws {
         let names = TestFiles.names(in: self.folder).filter { $0.hasSuffix(Self.ending) }
             .map { String($0.dropLast(Self.ending.count)) }
+        // A renamed incident keeps its old name as symbolic links, and must be simulated only once.
+        var seen: Set<[ino_t]> = []
         let chosen = names.filter { name in self.only.map { name.contains($0) } ?? true }
+            .filter { name in self.inodes(of: name).map { seen.insert($0).inserted } ?? true }
         guard !chosen.isEmpty else {
             Terminal.say(
                 names.isEmpty
                     ? "there is no '*\(Self.ending)' in '\(self.folder)'"
-                    : "no incident's name contains '\(self.only ?? "")'; there are \(names.joined(separator: ", "))"
+                    : "no incident's name contains '\(self.only ?? "")'; available: \(names.joined(separator: ", "))"
             )
             throw ExitCode.askedWrongly
         }

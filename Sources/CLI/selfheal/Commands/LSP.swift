@@ -105,7 +105,10 @@ struct LSP: ParsableCommand {
     private static func grammar(_ name: String) throws -> RunbookGrammar {
         guard let schema = SharedFiles.read("schemas/\(name).schema.json"), let grammar = RunbookGrammar(schema: schema)
         else {
-            Terminal.say("schemas/\(name).schema.json is not beside the program; SELFHEAL_SHARE names its folder")
+            Terminal.say(
+                "schemas/\(name).schema.json was not found next to the program; set SELFHEAL_SHARE to the "
+                    + "directory that contains 'schemas'"
+            )
             throw ExitCode.weFailed
         }
         return grammar

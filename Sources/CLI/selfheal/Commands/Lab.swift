@@ -80,8 +80,8 @@ struct Lab: AsyncParsableCommand {
         guard let process = await StoreStatus.of(folder: store).engine else {
             return
         }
-        Terminal.say("process \(process) is the engine of a run on this practice cluster; nothing was taken down")
-        Terminal.say("help: end it with Ctrl-C where it runs, or: kill \(process)")
+        Terminal.say("the lab was not stopped, because process \(process) is executing a run on it")
+        Terminal.say("help: stop it with Ctrl-C in its terminal, or run: kill \(process)")
         throw ExitCode.askedWrongly
     }
 }
@@ -198,7 +198,7 @@ struct LabDown: AsyncParsableCommand {
         let wasThere = try await Lab.reporting {
             try await LabCluster.down(folder: self.folder.folder) { Terminal.say($0) }
         }
-        Terminal.say(wasThere ? "down" : "there is no practice cluster in \(self.folder.folder)")
+        Terminal.say(wasThere ? "down" : "there is no lab in \(self.folder.folder)")
     }
 }
 

@@ -67,28 +67,28 @@ struct LabDemo: AsyncParsableCommand {
         let plan = try RunbookFile.loadOrExit(self.runbookPath)
         let cluster = try await self.up()
         let before = try await Lab.reporting { try await cluster.status() }
-        Self.title("The cluster before")
+        Self.title("The cluster before the fault")
         Terminal.say(before.text)
         let configuration = try ConfigurationOption.parse(["--config", cluster.configurationPath]).load()
-        Self.title("Selfheal watches")
+        Self.title("Starting the daemon")
         let watch = try await DemoDaemon.start(configuration, self.watched(plan, in: cluster))
         // The first decision about a runbook comes when every node that it asks of has been seen.
         _ = try await watch.next("decision")
         let mode = self.breakMode
-        Self.title("It breaks: \(mode.summary)")
+        Self.title("Injecting a fault that \(mode.summary)")
         let broken = try await Lab.reporting { try await cluster.breakNow(mode) }
         for act in broken.acts {
             Terminal.say(act)
         }
         let clock = WallTime()
-        Self.title("Selfheal notices by itself, waits whether it lasts, asks, and heals")
+        Self.title("The daemon detects the fault, confirms it, requests approval and repairs it")
         _ = try await watch.next("health")
         let noticed = clock.elapsed
         let run = try await self.heal(watch, plan)
         let healed = clock.elapsed
         await watch.end()
         let after = try await Lab.reporting { try await cluster.status() }
-        Self.title("The cluster afterwards")
+        Self.title("The cluster after the repair")
         Terminal.say(after.text)
         try await self.summarize(run, configuration, broken, before, after, noticed: noticed, healed: healed)
         var lost = 0
@@ -100,12 +100,13 @@ struct LabDemo: AsyncParsableCommand {
         }
         if self.takeDown {
             try await self.down()
-            Terminal.say("\nThe cluster and its journal are taken down.")
+            Terminal.say("\nStopping the lab and deleting its journal.")
         } else {
             let place = self.folder.folder == LabOptions.defaultFolder ? "" : " --folder \(self.folder.folder)"
             Terminal.say("\nThe journal:  selfheal show \(run) --config \(cluster.configurationPath)")
             Terminal.say(
-                "The cluster still runs, for you to look at; 'selfheal lab down\(place)' takes it and its journal down."
+                "The lab is still running, so you can explore it. 'selfheal lab down\(place)' stops it and "
+                    + "deletes its journal."
             )
         }
         guard after.isHealthy, lost == 0 else {
@@ -122,7 +123,7 @@ struct LabDemo: AsyncParsableCommand {
                 "A lab in \(setup.mode.rawValue) mode: three \(setup.isReal ? "real" : "stand-in") brokers, an sshd for each host"
             )
         } else {
-            Self.title("A practice cluster: three ZooKeepers, three brokers' stand-ins, an sshd for each")
+            Self.title("A lab with three ZooKeeper members, three stand-in brokers and an sshd for each host")
         }
         if let setup, let home = setup.home {
             // A wrong path must not cost the user the lab that is running.
@@ -130,7 +131,7 @@ struct LabDemo: AsyncParsableCommand {
         }
         try await Lab.requireNoEngine(in: self.folder.folder)
         if access("\(self.folder.folder)/selfheal.yaml", F_OK) == 0 {
-            Terminal.say("The practice cluster that is there is taken down first, and its journal with it.")
+            Terminal.say("Removing the existing lab and its journal first.")
         }
         try await self.down()
         var options = LabOptions(
@@ -172,8 +173,8 @@ struct LabDemo: AsyncParsableCommand {
         let voices = isInteractive ? ["dana"] : ["dana", "lin"]
         Terminal.say(
             isInteractive
-                ? "you are asked; where two must agree, the demo user dana is the other one"
-                : "nobody sits at a terminal: the demo users \(voices.joined(separator: " and ")) approve"
+                ? "you will be asked to approve; if two approvals are needed, the demo user dana gives the second"
+                : "there is no terminal, so the demo users \(voices.joined(separator: " and ")) approve"
         )
         let voters = watch.engine.approve(run, as: voices, asPersonSits: isInteractive)
         let asking = TerminalApprovals(engine: watch.engine, run: run).start()
@@ -201,8 +202,8 @@ struct LabDemo: AsyncParsableCommand {
         }
         let story = RunReport(binding: binding, events: events)
         Self.title("Summary")
-        Terminal.say("What broke:    \(broken.acts.joined(separator: "; "))")
-        Terminal.say("Noticed:       \(noticed.rounded) after the break; healed \(healed.rounded) after it")
+        Terminal.say("Fault:         \(broken.acts.joined(separator: "; "))")
+        Terminal.say("Detected:      \(noticed.rounded) after the fault; repaired \(healed.rounded) after it")
         Terminal.say("Before:        \(before.sentence)")
         Terminal.say("After:         \(after.sentence)")
         Terminal.say("Steps:")
@@ -210,7 +211,7 @@ struct LabDemo: AsyncParsableCommand {
             Terminal.say("  \(step)")
         }
         let votes = story.votes
-        Terminal.say("Approved by:   \(votes.isEmpty ? "nobody was asked" : votes.joined(separator: ", "))")
+        Terminal.say("Approved by:   \(votes.isEmpty ? "no approval was needed" : votes.joined(separator: ", "))")
         Terminal.say("Sent to hosts:")
         for command in story.commands {
             Terminal.say("  \(command)")

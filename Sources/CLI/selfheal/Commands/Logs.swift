@@ -30,7 +30,7 @@ struct Logs: AsyncParsableCommand {
 
     func validate() throws {
         guard self.lines >= 0 else {
-            throw ValidationError("'--lines' is 0 or more")
+            throw ValidationError("'--lines' must be 0 or more")
         }
     }
 

@@ -30,7 +30,7 @@ struct New: ParsableCommand {
         }
         guard Naming.isRunbookName(self.name) else {
             Terminal.say(
-                "'\(self.name)' is no name: it begins with a letter a-z and goes on with a-z, 0-9, '_' and '-'"
+                "'\(self.name)' is not a valid name: start with a letter a-z, then use a-z, 0-9, '_' and '-'"
             )
             throw ExitCode.askedWrongly
         }
@@ -38,14 +38,14 @@ struct New: ParsableCommand {
         // Nothing that is there is ever overwritten, not even when two of us begin at the same moment.
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else {
-            let reason = errno == EEXIST ? "it is there already" : String(cString: strerror(errno)).lowercased()
+            let reason = errno == EEXIST ? "it already exists" : String(cString: strerror(errno)).lowercased()
             Terminal.say("\(path) was not written: \(reason)")
             throw ExitCode.answerIsNo
         }
         defer { close(descriptor) }
         Terminal.write(Skeleton.text(self.name, self.kind), to: descriptor)
         Terminal.output(path)
-        Terminal.say("next: put your roles and services into it, then 'selfheal check \(path)'")
+        Terminal.say("next: add your roles and services to it, then run 'selfheal check \(path)'")
     }
 }
 
@@ -69,13 +69,13 @@ enum Skeleton {
             case .report: self.report
             }
         return """
-            # What goes wrong, how one notices, and why these steps are right: write it here.
+            # Describe the failure, its symptoms, and why these steps fix it.
             runbook: \(name)
             title: \(title)
             severity: warning
 
             targets:
-              members: { role: zookeeper }         # a role of your configuration
+              members: { role: zookeeper }         # a role from your configuration
 
             steps:
             \(body)
@@ -83,9 +83,9 @@ enum Skeleton {
     }
 
     private static let repair = """
-          # One that refuses the connection is down; one that answers and does not serve waits for the others.
+          # A member that refuses the connection is down. One that responds but is not serving is waiting for a quorum.
           - id: look
-            title: Look before touching anything
+            title: Check every member before changing anything
             probe: { targets: members, zookeeper: { ask: [srvr] } }
 
           - id: route
@@ -94,8 +94,8 @@ enum Skeleton {
                 next: not_needed
               - when: steps.look.results.exists(r, !r.answered)
                 next: may_i
-              - otherwise: hand_over             # they run and do not serve: starting them again would not help
-              - if_unknown: hand_over            # what nobody saw is no reason to act
+              - otherwise: hand_over             # they are running but not serving, so a start would not help
+              - if_unknown: hand_over            # never act on an unknown state
 
           - id: may_i
             approve:
@@ -113,7 +113,7 @@ enum Skeleton {
             steps:
               - id: start
                 run: { targets: "[member]", service: zookeeper, do: start }
-                # Beside a quorum it gets what the others hold. Without one, members with empty disks could begin anew.
+                # With a quorum, the member copies the data from the others. Without one, empty members could lose it.
                 require: size(members.filter(m, m.serving)) >= quorum(members)
                 timeout: 1m
                 verify: { zookeeper: { ask: [srvr] }, expect: result.answered }
@@ -138,14 +138,14 @@ enum Skeleton {
 
     private static let rolling = """
           - id: healthy_before
-            title: Do not begin unless all of them serve
+            title: Check that all members are serving
             wait: { targets: members, zookeeper: { ask: [srvr] }, until: "results.all(r, r.serving)", every: 2s }
             timeout: 1m
             if_failed: hand_over
 
           - id: may_i
             approve:
-              message: Restart ${{ size(members) }} members of ${{ cluster.name }}, one after the other?
+              message: Restart ${{ size(members) }} members of ${{ cluster.name }}, one at a time?
               from: [role:sre]
               timeout: 15m
               on_timeout: refused
@@ -154,7 +154,7 @@ enum Skeleton {
           - id: each
             for_each:
               as: member
-              in: members.sortBy(n, n.mode == 'leader')   # the leader last: one election, not several
+              in: members.sortBy(n, n.mode == 'leader')   # the leader goes last, so there is only one election
               stop_after_failures: 1
             steps:
               - id: restart
@@ -185,7 +185,7 @@ enum Skeleton {
               channels: [oncall]
               severity: info
               message: |
-                ${{ size(steps.look.results.filter(r, r.serving)) }} of ${{ size(members) }} serve.
+                ${{ size(steps.look.results.filter(r, r.serving)) }} of ${{ size(members) }} members are serving.
 
         """
 }

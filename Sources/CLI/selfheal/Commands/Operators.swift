@@ -68,7 +68,7 @@ struct Cancel: AsyncParsableCommand {
     var run: String
 
     @Option(
-        name: [.customLong("because"), .customLong("comment")],
+        name: [.customLong("reason"), .customLong("because"), .customLong("comment")],
         help: "The reason, which is recorded in the journal."
     )
     var because = ""
@@ -105,7 +105,7 @@ struct Settle: AsyncParsableCommand {
     var didNotHappen = false
 
     @Option(
-        name: [.customLong("because"), .customLong("comment")],
+        name: [.customLong("reason"), .customLong("because"), .customLong("comment")],
         help: "The evidence, which is recorded in the journal."
     )
     var because: String
@@ -117,10 +117,10 @@ struct Settle: AsyncParsableCommand {
 
     func validate() throws {
         if self.happened == self.didNotHappen {
-            throw ValidationError("say either --happened or --not-happened")
+            throw ValidationError("give either --happened or --not-happened")
         }
         if self.because.isEmpty {
-            throw ValidationError("say how you know, with --because")
+            throw ValidationError("give your evidence with --reason")
         }
     }
 

@@ -90,8 +90,8 @@ struct PlanCommand: AsyncParsableCommand {
         for line in PlanGuards.lines(for: preview, of: binding, watch) {
             Terminal.output("guard: \(line)")
         }
-        let dominating = preview.dominating.map { ", most of it in '\($0)'" } ?? ""
-        let why = plan.deadline.map { $0 < preview.worst ? " (\($0) is its deadline)" : "" } ?? ""
+        let dominating = preview.dominating.map { ", mostly in '\($0)'" } ?? ""
+        let why = plan.deadline.map { $0 < preview.worst ? " (its deadline is \($0))" : "" } ?? ""
         Terminal.output("best time: \(preview.shortest), if nothing goes wrong")
         Terminal.output("worst time: " + (preview.boundlessText ?? "\(preview.longest)\(why)\(dominating)"))
     }
@@ -164,7 +164,7 @@ extension PlanPreview.Step {
             effect = "  \(needed) of \(action.branches.map(\.name).joined(separator: ", "))"
         case .approve, .notify, .choose, .forEach, .set, .pause, .finish: effect = ""
         }
-        let bound = self.worst == PlanPreview.endless ? "  without a bound" : "  at most \(self.worst)"
+        let bound = self.worst == PlanPreview.endless ? "  no time limit" : "  at most \(self.worst)"
         let time = self.worst == .zero ? "" : bound
         let title = self.state.title.map { "  \($0)" } ?? ""
         return "\(self.state.step) (\(self.state.action.verb), line \(self.state.place.line))\(effect)\(time)\(title)"
@@ -173,7 +173,7 @@ extension PlanPreview.Step {
     var details: [String] {
         var lines: [String] = []
         if self.isUndo {
-            lines.append("undoes  it, when the run fails and what it did is undone")
+            lines.append("undo    runs if the run fails and is rolled back")
         }
         if let when = self.state.when {
             lines.append("when    \(when.text.shortened(to: PlanCommand.room))")
@@ -189,11 +189,11 @@ extension PlanPreview.Step {
             lines.append("on      \(expression.shortened(to: PlanCommand.room)), at most \(most.counted("node"))")
             for command in self.possible {
                 let who = command.targets.map(\.text).joined(separator: ", ")
-                lines.append("send    \(who), if it is among them: \(command.command.line(with: command.setting))")
+                lines.append("send    \(who), if selected: \(command.command.line(with: command.setting))")
             }
         case nil:
             if case .forEach(let loop) = self.state.action {
-                let count = self.elements.map { $0 == 1 ? "1 element" : "\($0) elements" } ?? "however many there are"
+                let count = self.elements.map { $0 == 1 ? "1 element" : "\($0) elements" } ?? "number known at run time"
                 lines.append("for     \(loop.elements.text.shortened(to: PlanCommand.room)): \(count)")
             }
         }
@@ -214,7 +214,7 @@ extension PlanPreview.Step {
         }
         if case .run(let action) = self.state.action, (self.targets?.most ?? 0) > 1 {
             let alone = self.state.require == nil || action.batch.size == .number(1)
-            lines.append("rolls   \(action.batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
+            lines.append("batch   \(action.batch.summary)\(alone ? "" : "; one at a time, because of 'require'")")
         }
         if let require = self.state.require {
             lines.append("only if \(require.text.shortened(to: PlanCommand.room))")
@@ -222,7 +222,8 @@ extension PlanPreview.Step {
         if case .approve(let action) = self.state.action {
             let who = action.from.map(\.text).joined(separator: ", ")
             lines.append(
-                "asks    \(action.needed) of \(who), silence after \(action.timeout) is \(action.onTimeout.rawValue)"
+                "needs   \(action.needed.counted("approval")) from \(who); \(action.onTimeout.rawValue) "
+                    + "after \(action.timeout) without an answer"
             )
         }
         if case .notify(let action) = self.state.action {
@@ -249,7 +250,7 @@ extension PlanPreview.Step {
             }
             lines.append("->      \(name(action.otherwise))  otherwise")
             if let unknown = action.ifUnknown {
-                lines.append("->      \(name(unknown))  if it cannot be known")
+                lines.append("->      \(name(unknown))  if a condition is unknown")
             }
         }
         let routes = self.state.routes

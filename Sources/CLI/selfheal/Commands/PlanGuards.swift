@@ -23,10 +23,12 @@ enum PlanGuards {
                 let spare = margin.voters.count - quorum
                 let taken = names.count { margin.voters.contains($0) }
                 let stop = isCertain && effect != .restarts && taken > spare ? ", so it stops after \(spare)" : ""
-                lines.append("'\(step.state.step)' leaves \(quorum) of \(margin.voters.count) voters serving\(stop)")
+                lines.append(
+                    "'\(step.state.step)' keeps at least \(quorum) of \(margin.voters.count) voters serving\(stop)"
+                )
             }
             if nodes.contains(where: { $0.roles.contains("kafka_broker") }) {
-                lines.append("'\(step.state.step)' leaves brokers alone that partitions need to take writes")
+                lines.append("'\(step.state.step)' stops no broker that partitions need to accept writes")
                 if !binding.plan.isForMassFailure, effect == .restarts {
                     lines.append("'\(step.state.step)' restarts no running broker while the quorum is lost")
                 }
@@ -37,18 +39,21 @@ enum PlanGuards {
         }
         if isOfCompany {
             lines.append(
-                "started by a trigger, it takes nothing down that leaves more than \(panicThreshold) % of a kind down"
+                "if triggered, the run stops no node when more than \(panicThreshold) % of its peer group "
+                    + "would be down"
             )
         }
         if !binding.plan.triggers.isEmpty || binding.plan.alerts != nil, let limits = watch.touch.unattended.text {
-            let unless = binding.plan.isForMassFailure ? " and without asking" : ""
-            lines.append("started by a trigger\(unless), \(limits)")
+            let unless = binding.plan.isForMassFailure ? " without approval" : ""
+            lines.append("if triggered\(unless), \(limits)")
             lines.append(
-                "started by a trigger\(unless), it begins nothing and takes nothing down while most nodes cannot be seen"
+                "if triggered\(unless), the run does not start and stops no node while most nodes are unreachable"
             )
             lines.append(
-                "within \(watch.brakeWindow) a trigger asks after \(watch.startsBeforeAsking.counted("run")) about the same, refuses after "
-                    + "\(watch.startsBeforeRefusing), and waits after \(watch.failuresBeforeHolding.counted("failure")) in a row"
+                "circuit breaker: within \(watch.brakeWindow), a trigger needs approval after "
+                    + "\(watch.startsBeforeAsking.counted("run")) for the same problem, is refused after "
+                    + "\(watch.startsBeforeRefusing), and pauses after "
+                    + "\(watch.failuresBeforeHolding.counted("failure")) in a row"
             )
         }
         return lines

@@ -237,7 +237,7 @@ struct ProbeCommand: AsyncParsableCommand {
                 throw ValidationError("'ssh' needs --command, as in --command uptime")
             }
             return .ssh(command.hasPrefix("#!") ? [command] : ["sh", "-c", command])
-        case .monitors: throw ValidationError("'monitors' asks what the configuration says")
+        case .monitors: throw ValidationError("'monitors' runs the monitors from the configuration")
         }
     }
 
@@ -254,7 +254,7 @@ struct ProbeCommand: AsyncParsableCommand {
         let questions = try self.ask.map { word in
             guard let question = Question(rawValue: word) else {
                 throw ValidationError(
-                    "'\(word)' is nothing to ask of \(self.kind.rawValue); it is one of \(known(Question.self))"
+                    "'\(word)' is not a \(self.kind.rawValue) query; use one of \(known(Question.self))"
                 )
             }
             return question
@@ -271,8 +271,8 @@ struct ProbeCommand: AsyncParsableCommand {
             }
             guard !found.isEmpty else {
                 let known = isRole ? Set(inventory.nodes.flatMap(\.roles)).sorted() : inventory.nodes.map(\.name.text)
-                Terminal.say("the configuration has no \(isRole ? "node with the role of" : "node") '\(word)'")
-                Terminal.say("help: it has \(known.joined(separator: ", "))")
+                Terminal.say("the configuration has no \(isRole ? "node with the role" : "node") '\(word)'")
+                Terminal.say("help: available: \(known.joined(separator: ", "))")
                 throw ExitCode.askedWrongly
             }
             names += found.map(\.name).filter { !names.contains($0) }

@@ -50,7 +50,7 @@ struct ReplayCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard self.changed != nil || self.parameters.isEmpty else {
-            throw ValidationError("--param is for a changed runbook: name it by --with FILE")
+            throw ValidationError("--param needs a changed runbook; add --with FILE")
         }
     }
 
@@ -66,7 +66,7 @@ struct ReplayCommand: AsyncParsableCommand {
             return
         }
         guard replay.isSame else {
-            Terminal.say("run \(recording.binding.run) cannot be held against another runbook: \(replay.verdict)")
+            Terminal.say("run \(recording.binding.run) cannot be replayed against another runbook: \(replay.verdict)")
             throw ExitCode.answerIsNo
         }
         let given = try ParameterValues.read(self.parameters, for: plan, carrying: recording.binding)
@@ -93,7 +93,7 @@ struct ReplayCommand: AsyncParsableCommand {
             return Recording(binding: binding, events: try await store.events(of: id), outcome: summary.outcome)
         }
         guard !recording.events.isEmpty else {
-            Terminal.say("run \(recording.binding.run) has not begun: there is nothing to replay")
+            Terminal.say("run \(recording.binding.run) has not started, so there is nothing to replay")
             throw ExitCode.answerIsNo
         }
         return recording

@@ -44,7 +44,10 @@ struct Run: AsyncParsableCommand {
     @Flag(help: "Print no progress.")
     var quiet = false
 
-    @Flag(help: "Start even if another run of this runbook is unfinished or has a command in doubt.")
+    @Flag(
+        name: [.customLong("force"), .customLong("anyway")],
+        help: "Start even if another run of this runbook is unfinished or has a command in doubt."
+    )
     var anyway = false
 
     func run() async throws {
@@ -63,8 +66,8 @@ struct Run: AsyncParsableCommand {
         }
         let handed = RemoteSession(configuration, isQuiet: self.quiet)
         if let setting = self.configuration.layers.settingOfTheEngine, await handed.isWatched() {
-            Terminal.say("a daemon has the store, and would not heed '--set \(setting)': nothing was started")
-            Terminal.say("help: write it into the configuration, which the daemon reads again within a second")
+            Terminal.say("the run was not started: a daemon owns the store and would ignore '--set \(setting)'")
+            Terminal.say("help: put the value in the configuration, which the daemon reloads within a second")
             throw ExitCode.askedWrongly
         }
         try await handed.handOver(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
@@ -124,18 +127,20 @@ enum SettingValues {
         var values: [String: String] = [:]
         for text in given {
             guard let equals = text.firstIndex(of: "=") else {
-                try ParameterValues.refuse("'\(text)' is no setting; write --setting name=value")
+                try ParameterValues.refuse("'\(text)' is not a valid setting; write --setting name=value")
             }
             let name = String(text[..<equals])
             guard known.contains(name) else {
                 let all = known.isEmpty ? "none" : known.joined(separator: ", ")
-                try ParameterValues.refuse("'\(plan.runbook)' has no setting '\(name)'; it has \(all)")
+                try ParameterValues.refuse("'\(plan.runbook)' has no setting '\(name)'; available: \(all)")
             }
             values[name] = String(text[text.index(after: equals)...])
         }
         if let misfit = settled.settle(values).first {
             let kind = misfit.setting.kind.example
-            try ParameterValues.refuse("'\(misfit.text)' is no value of '\(misfit.setting.name)': it is \(kind)")
+            try ParameterValues.refuse(
+                "'\(misfit.text)' is not a valid value for '\(misfit.setting.name)'; expected \(kind)"
+            )
         }
         return settled
     }
@@ -147,27 +152,27 @@ enum ParameterValues {
         var values: [String: Fact] = [:]
         for text in given {
             guard let equals = text.firstIndex(of: "=") else {
-                try self.refuse("'\(text)' is no parameter; write --param name=value")
+                try self.refuse("'\(text)' is not a valid parameter; write --param name=value")
             }
             let name = String(text[..<equals])
             let value = String(text[text.index(after: equals)...])
             guard let parameter = plan.parameters.first(where: { $0.name == name }) else {
                 let known = plan.parameters.map(\.name).joined(separator: ", ")
                 try self.refuse(
-                    "'\(plan.runbook)' has no parameter '\(name)'; it has \(known.isEmpty ? "none" : known)"
+                    "'\(plan.runbook)' has no parameter '\(name)'; available: \(known.isEmpty ? "none" : known)"
                 )
             }
             if parameter.kind == .secret {
                 continue
             }
             guard let fact = ParameterText.fact(value, of: parameter.kind) else {
-                try self.refuse("'\(value)' is no value of '\(name)': it is \(parameter.kind.example)")
+                try self.refuse("'\(value)' is not a valid value for '\(name)'; expected \(parameter.kind.example)")
             }
             values[name] = fact
         }
         for parameter in plan.parameters where values[parameter.name] == nil && parameter.kind != .secret {
             guard let value = parameter.defaultValue else {
-                try self.refuse("the parameter '\(parameter.name)' must be given: --param \(parameter.name)=…")
+                try self.refuse("the parameter '\(parameter.name)' is required; add --param \(parameter.name)=…")
             }
             values[parameter.name] = value
         }
@@ -199,8 +204,8 @@ enum ParameterValues {
             let name = String(text[..<equals])
             guard let reference = SecretReference(text: String(text[text.index(after: equals)...])) else {
                 try self.refuse(
-                    "'\(name)' is a secret, and what stands on a command line is none: "
-                        + "write --param-file \(name)=PATH, or --param '\(name)=${VARIABLE}'"
+                    "'\(name)' is a secret, and other users can see the command line; write --param-file "
+                        + "\(name)=PATH, or --param '\(name)=${VARIABLE}'"
                 )
             }
             if case .file(let path) = reference {
@@ -210,7 +215,7 @@ enum ParameterValues {
             }
         }
         for name in secrets where references[name] == nil {
-            try self.refuse("the secret '\(name)' must be given: --param-file \(name)=PATH")
+            try self.refuse("the secret '\(name)' is required; add --param-file \(name)=PATH")
         }
         return references.isEmpty ? nil : references
     }

@@ -90,7 +90,7 @@ struct Serve: AsyncParsableCommand {
                     adopted: { target.adopt(self.logging($0)) }
                 ),
                 giveUp: { reason in
-                    Terminal.say("\(reason); the watch ends, and the next 'selfheal serve' goes on with its runs")
+                    Terminal.say("\(reason); the daemon is exiting, and the next 'selfheal serve' resumes its runs")
                     log.flush(within: .seconds(1))
                     _exit(ExitCode.weFailed.rawValue)
                 }
@@ -128,8 +128,8 @@ struct Serve: AsyncParsableCommand {
         let nodes = configuration.inventory.nodes.count { $0.monitor != nil }
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
         Terminal.say(
-            "watching \(nodes.counted("node")) of \(configuration.inventory.clusterName) every \(configuration.watch.every); "
-                + "runbooks that may start: \(names.isEmpty ? "none" : names)"
+            "monitoring \(nodes.counted("node")) of \(configuration.inventory.clusterName) every "
+                + "\(configuration.watch.every); watched runbooks: \(names.isEmpty ? "none" : names)"
         )
     }
 
@@ -158,7 +158,8 @@ struct Serve: AsyncParsableCommand {
             source.setEventHandler {
                 manager.say("STOPPING=1")
                 Terminal.say(
-                    "the watch ends; runs that have not ended are taken up by the next 'selfheal serve' or 'selfheal resume'"
+                    "the daemon is stopping; the next 'selfheal serve' or 'selfheal resume' continues "
+                        + "unfinished runs"
                 )
                 let exit: @Sendable (String?) -> Void = { failure in
                     if let failure {
@@ -192,7 +193,7 @@ struct FreezeCommand: AsyncParsableCommand {
     )
 
     @Option(
-        name: [.customLong("because"), .customLong("comment")],
+        name: [.customLong("reason"), .customLong("because"), .customLong("comment")],
         help: "The reason, which is shown wherever the freeze blocks something."
     )
     var because: String
@@ -201,7 +202,7 @@ struct FreezeCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard self.because.contains(where: { !$0.isWhitespace }) else {
-            throw ValidationError("say why: whoever is held up at night wants to know")
+            throw ValidationError("give a reason with --reason; it is shown to everyone whom the freeze blocks")
         }
     }
 

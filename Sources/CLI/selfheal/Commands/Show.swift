@@ -28,7 +28,7 @@ struct Runs: AsyncParsableCommand {
 
     func validate() throws {
         if self.limit < 1 {
-            throw ValidationError("--limit is at least 1")
+            throw ValidationError("--limit must be at least 1")
         }
     }
 
@@ -105,7 +105,7 @@ struct Show: AsyncParsableCommand {
             Terminal.output(story.text(summary, manner).printableLines)
         }
         if let problem = story.problem {
-            Terminal.say("the journal contradicts the plan: \(problem)")
+            Terminal.say("the journal does not match the plan: \(problem)")
             throw ExitCode.weFailed
         }
     }
@@ -205,13 +205,13 @@ struct RunReport {
         if !settings.isEmpty {
             lines.append("settings     \(settings.joined(separator: ", "))")
         }
-        let nobody = manner.isDriven ? "" : "; nobody drives it: 'selfheal resume \(summary.id)' goes on with it"
+        let nobody = manner.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(summary.id)'"
         let left = LeftInDoubt(
             run: RunID(summary.id),
             runbook: summary.runbook,
             doubts: self.machine.leftInDoubt
         )
-        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "not ended: \(self.standing)\(nobody)")")
+        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.standing)\(nobody)")")
         if !left.doubts.isEmpty {
             lines.append("in doubt     \(left.text)")
         }
@@ -237,12 +237,12 @@ struct RunReport {
     /// What a run that has not ended waits for.
     private var standing: String {
         if let doubt = self.machine.doubts.first {
-            return "in doubt at \(doubt.step); 'selfheal settle' decides"
+            return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"
         }
         if let gate = self.machine.openGates.first {
-            return "waits for approval at \(gate.gate.step)"
+            return "waiting for approval at \(gate.gate.step)"
         }
-        return "at \(self.machine.stepsUnderWay.last?.text ?? "its beginning")"
+        return "at \(self.machine.stepsUnderWay.last?.text ?? "the start")"
     }
 
     func json(_ summary: RunSummary) -> JSON {
@@ -270,7 +270,7 @@ extension RunSummary {
         switch RunState(rawValue: self.state) {
         case .endedInDoubt: "\(self.outcome ?? "ended"), in doubt"
         case .running, .waitingForLock, .waitingForApproval, .inDoubt:
-            self.outcome ?? (isDriven ? self.state : "\(self.state) (nobody drives it: selfheal resume)")
+            self.outcome ?? (isDriven ? self.state : "\(self.state) (interrupted; use selfheal resume)")
         case .ended, .stopped, nil: self.outcome ?? self.state
         }
     }

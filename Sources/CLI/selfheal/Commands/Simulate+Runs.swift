@@ -48,7 +48,7 @@ extension Simulate {
         let bytes = Array(text.utf8)
         let count = fwrite(bytes, 1, bytes.count, file)
         guard fclose(file) == 0, count == bytes.count else {
-            Terminal.say("'\(path)' could not be written as a whole: \(String(cString: strerror(errno)))")
+            Terminal.say("'\(path)' could not be written completely: \(String(cString: strerror(errno)))")
             throw ExitCode.weFailed
         }
     }

@@ -68,19 +68,19 @@ struct Simulate: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...Self.runLimit).contains(self.runs) else {
-            throw ValidationError("'--runs \(self.runs)' is no number from 1 to \(Self.runLimit)")
+            throw ValidationError("--runs must be from 1 to \(Self.runLimit), not \(self.runs)")
         }
         guard self.compare == nil || self.runs > 1 else {
             throw ValidationError("--compare needs --runs, as in --runs 1000")
         }
         guard self.svg == nil || self.runs > 1 else {
-            throw ValidationError("--svg needs --runs, as in --runs 1000: one rehearsal has no distribution")
+            throw ValidationError("--svg draws a distribution, so it needs --runs, as in --runs 1000")
         }
         guard (1...Self.jobLimit).contains(self.jobs ?? 1) else {
-            throw ValidationError("'--jobs \(self.jobs ?? 0)' is no number from 1 to \(Self.jobLimit)")
+            throw ValidationError("--jobs must be from 1 to \(Self.jobLimit), not \(self.jobs ?? 0)")
         }
         guard self.seed <= UInt64.max - UInt64(Self.runLimit) else {
-            throw ValidationError("'--seed \(self.seed)' leaves no room for the seeds after it")
+            throw ValidationError("'--seed \(self.seed)' is too large")
         }
     }
 
@@ -112,7 +112,7 @@ struct Simulate: AsyncParsableCommand {
         var given: [String: String] = [:]
         for text in self.parameters {
             guard let equals = text.firstIndex(of: "="), equals != text.startIndex else {
-                Terminal.say("'--param \(text)' is no name=value")
+                Terminal.say("'--param \(text)' must have the form name=value")
                 throw ExitCode.askedWrongly
             }
             given[String(text[..<equals])] = String(text[text.index(after: equals)...])

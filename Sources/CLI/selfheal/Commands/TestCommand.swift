@@ -45,7 +45,7 @@ struct TestCommand: ParsableCommand {
 
     func validate() throws {
         guard !self.watch || self.format == .text else {
-            throw ValidationError("--watch prints text: take --format away")
+            throw ValidationError("--watch cannot be used with --format")
         }
     }
 
@@ -59,7 +59,7 @@ struct TestCommand: ParsableCommand {
         var watch = try FileWatch(first.watched, andNewOnesEndingIn: TestFiles.ending)
         var last = first
         while true {
-            Terminal.say("\nwatching \(last.watched.count.counted("file")); Ctrl-C ends it")
+            Terminal.say("\nwatching \(last.watched.count.counted("file")); press Ctrl-C to stop")
             try watch.nextChange()
             files = (try? self.files()) ?? files
             last = self.test(files)
@@ -223,7 +223,7 @@ struct LoadedTests {
         if file.plan == nil {
             let errors = file.diagnostics.count { $0.severity == .error }
             let isThere = file.failure != .askedWrongly
-            let reason = isThere ? "\(errors.counted("mistake")) in it" : "there is no such file"
+            let reason = isThere ? "it has \(errors.counted("error"))" : "there is no such file"
             loaded.diagnostics.append(.untestableRunbook(runbook, reason, at: name.span))
             if isThere {
                 loaded.files += file.files

@@ -169,7 +169,7 @@ struct Verify: ParsableCommand {
                 let taken = Self.residentMegabytes
                 if isShown {
                     let seconds = (clock.now - began).components.seconds
-                    Terminal.write("\rproving for \(seconds)s, in \(taken) MB\u{1B}[K", to: STDERR_FILENO)
+                    Terminal.write("\rverifying for \(seconds)s, using \(taken) MB\u{1B}[K", to: STDERR_FILENO)
                 }
                 return taken < megabytes
             }
@@ -219,7 +219,7 @@ struct Verify: ParsableCommand {
         for text in self.nodes {
             let (name, value) = try self.pair(text, "--nodes", plan)
             guard let number = Int(value), (1...16).contains(number) else {
-                try self.refuse("'\(value)' is no number of nodes from 1 to 16")
+                try self.refuse("the number of nodes must be from 1 to 16, not '\(value)'")
             }
             counts[name] = number
         }
@@ -249,7 +249,8 @@ struct Verify: ParsableCommand {
     private func word<Word: RawRepresentable<String> & CaseIterable>(_ text: String, of option: String) throws -> Word {
         guard let word = Word(rawValue: text) else {
             try self.refuse(
-                "'\(option)' does not know '\(text)'; use \(Word.allCases.map(\.rawValue).joined(separator: ", "))"
+                "'\(text)' is not a valid value for '\(option)'; use "
+                    + "\(Word.allCases.map(\.rawValue).joined(separator: ", "))"
             )
         }
         return word
@@ -266,7 +267,7 @@ struct Verify: ParsableCommand {
                 try text.split(separator: ",").map { word in
                     guard let answer = ApprovalAnswer(rawValue: String(word)) else {
                         let known = ApprovalAnswer.allCases.map(\.rawValue).joined(separator: ", ")
-                        try self.refuse("'\(word)' is none of \(known)")
+                        try self.refuse("'\(word)' is not one of \(known)")
                     }
                     return answer
                 }
@@ -284,14 +285,16 @@ struct Verify: ParsableCommand {
         assumptions.stateLimit = self.maxStates
         assumptions.prints = self.prints.isEmpty ? assumptions.prints : self.prints
         guard assumptions.prints.count <= Self.printLimit else {
-            try self.refuse("'--prints' can be given \(Self.printLimit) times at most: each is tried for every program")
+            try self.refuse(
+                "'--prints' can be given at most \(Self.printLimit) times, because each text is tried for every command"
+            )
         }
         for text in self.begin {
             let (name, value) = try self.pair(text, "--begin", plan, nodes: nodes)
             assumptions.begin[name] = try value.split(separator: ",").map { word in
                 guard let beginning = Assumptions.InitialState(rawValue: String(word)) else {
                     let known = Assumptions.InitialState.allCases.map(\.rawValue).joined(separator: ", ")
-                    try self.refuse("'\(word)' is none of \(known)")
+                    try self.refuse("'\(word)' is not one of \(known)")
                 }
                 return beginning
             }
@@ -303,7 +306,7 @@ struct Verify: ParsableCommand {
         guard let number, !(0...Int(FaultBudget.limit)).contains(number) else {
             return number
         }
-        try self.refuse("'\(option) \(number)' is no number from 0 to \(FaultBudget.limit)")
+        try self.refuse("\(option) must be from 0 to \(FaultBudget.limit), not \(number)")
     }
 
     private func pair(
@@ -313,12 +316,14 @@ struct Verify: ParsableCommand {
         nodes: [String] = []
     ) throws -> (name: String, value: String) {
         guard let equals = text.firstIndex(of: "="), text.index(after: equals) != text.endIndex else {
-            try self.refuse("'\(option) \(text)' is no selection=value")
+            try self.refuse("'\(option) \(text)' must have the form selection=value")
         }
         let name = String(text[..<equals])
         guard plan.selection(named: name) != nil || nodes.contains(name) else {
             let known = plan.selections.map(\.name).joined(separator: ", ")
-            try self.refuse("'\(plan.runbook)' has no selection '\(name)'; it has \(known.isEmpty ? "none" : known)")
+            try self.refuse(
+                "'\(plan.runbook)' has no selection '\(name)'; available: \(known.isEmpty ? "none" : known)"
+            )
         }
         return (name, String(text[text.index(after: equals)...]))
     }
@@ -335,7 +340,7 @@ struct Verify: ParsableCommand {
             return
         }
         guard let trace = report.firstTrace else {
-            Terminal.say("no violation has a trace: '\(graph)' is not written")
+            Terminal.say("'\(graph)' was not written, because there is no counterexample")
             return
         }
         let text = MermaidDrawing(of: PlanDrawing(of: plan)).text + "\n" + trace.mermaidClasses + "\n"

@@ -92,11 +92,11 @@ struct ConfigurationOption: ParsableArguments {
         Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
         guard let partial = loaded.partial ?? self.namedStore else {
             Terminal.say(
-                "nothing was done, since it cannot be told where the store is: '--set store.folder=FOLDER' says so"
+                "no action taken, because the store's location is unknown; give it with '--set store.folder=FOLDER'"
             )
             throw ExitCode.answerIsNo
         }
-        Terminal.say("the configuration is wrong; here only the store is needed, which is \(partial.storeFolder)")
+        Terminal.say("the configuration has errors, but this command needs only the store: \(partial.storeFolder)")
         return partial
     }
 
@@ -132,7 +132,7 @@ struct ConfigurationOption: ParsableArguments {
             )
         case .failure(let problem):
             Terminal.say("the configuration '\(self.resolvedPath)' cannot be read: \(problem.reason)")
-            Terminal.say("help: name it with --config; examples/selfheal.yaml is one to start from")
+            Terminal.say("help: pass one with --config; examples/selfheal.yaml is a starting point")
             throw ExitCode.askedWrongly
         }
     }

@@ -54,7 +54,7 @@ struct DryRun {
                 guard let moment = machine.wakeAt else {
                     break
                 }
-                walk.end = walk.didAct ? "it would wait now, on what the act did" : nil
+                walk.end = walk.didAct ? "stopped here: the run would now wait for the effect of its commands" : nil
                 if walk.wasRefused {
                     walk.end = "a guard rail would refuse a command, and the run would wait before it continues"
                 }
@@ -77,7 +77,7 @@ struct DryRun {
         await prober.shutdown()
         let end = walk.end ?? (inbox.isEmpty ? "nothing more would happen" : "stopped after \(Self.eventLimit) events")
         let gates = walk.gates.map { "'\($0)'" }.joined(separator: ", ")
-        Terminal.output("dry run: \(end)\(gates.isEmpty ? "" : "; all that only if people approve \(gates)")")
+        Terminal.output("dry run: \(end)\(gates.isEmpty ? "" : "; this assumes approval at \(gates)")")
         if !walk.assumed.steps.isEmpty {
             let steps = walk.assumed.steps.map { "'\($0)'" }.joined(separator: ", ")
             Terminal.output("not executed, and assumed to succeed: \(steps)")
@@ -122,14 +122,14 @@ struct DryRun {
         switch effect {
         case .probe(let request, let order):
             guard !walk.didAct else {
-                walk.end = "it would look now at what the act did"
+                walk.end = "stopped here: the run would now probe the effect of its commands"
                 return nil
             }
             let reports = await eyes.probe(order, in: self.binding.inventory)
             return [.probed(request, reports: reports, at: clock.now)]
         case .observe(let request, let nodes):
             guard !walk.didAct else {
-                walk.end = "it would look now at what the act did"
+                walk.end = "stopped here: the run would now probe the effect of its commands"
                 return nil
             }
             let reports = await eyes.observe(nodes, in: self.binding.inventory)
@@ -147,7 +147,7 @@ struct DryRun {
             }
             walk.acted.insert(act.step)
             walk.didAct = walk.didAct || act.effectClass.changesTheWorld
-            Terminal.output("would do on \(place): \(command)")
+            Terminal.output("would run on \(place): \(command)")
             if walk.assumed.isBranching(on: act) {
                 walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
                 return nil
@@ -160,17 +160,17 @@ struct DryRun {
                 .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
             ]
         case .tell(let notice):
-            Terminal.output("would tell \(notice.channels.joined(separator: ", ")): \(notice.message)")
+            Terminal.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
             return [.told(notice.id, deliveries: deliveries, at: clock.now)]
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
-            Terminal.output("would ask \(gate.needed) of \(who):\n\(gate.message)")
+            Terminal.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")
             walk.gates.append(gate.step.text)
-            Terminal.output("suppose that it is approved: this would follow")
+            Terminal.output("assuming that it is approved:")
             return self.approvals(of: gate, at: clock.now)
         case .finish(let outcome, let reason):
-            walk.end = "the run would end \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
+            walk.end = "the run would end as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
             return nil
         // It did not succeed: nothing was sent, which has been said.
         case .note(.left(let step, .succeeded, _)) where walk.acted.contains(step): return nil

@@ -39,8 +39,8 @@ struct LiveSession {
             try await self.fail(error)
         }
         for other in unfinished where other.runbook != runbook {
-            let what = "run \(other.id) of '\(other.runbook)' has not ended, and nobody drives it"
-            Terminal.say("\(what): 'selfheal resume \(other.id)' goes on with it")
+            let what = "run \(other.id) of '\(other.runbook)' was interrupted"
+            Terminal.say("\(what); continue it with 'selfheal resume \(other.id)'")
         }
         let others = unfinished.filter { $0.runbook == runbook }
         guard let first = others.first else {
@@ -48,14 +48,15 @@ struct LiveSession {
                 return
             }
             Terminal.say(doubtful.text)
-            Terminal.say("help: --anyway starts another all the same")
+            Terminal.say("help: use --force to start another run anyway")
             await self.engine.close()
             throw ExitCode.askedWrongly
         }
         let ids = others.map(\.id).joined(separator: ", ")
-        Terminal.say("'\(runbook)' has not ended: \(ids)")
+        Terminal.say("'\(runbook)' has unfinished runs: \(ids)")
         Terminal.say(
-            "help: 'selfheal resume \(first.id)' goes on with it, 'selfheal cancel \(first.id)' ends it; --anyway starts another beside it"
+            "help: continue with 'selfheal resume \(first.id)', stop with 'selfheal cancel \(first.id)', or "
+                + "use --force to start another run anyway"
         )
         await self.engine.close()
         throw ExitCode.askedWrongly
@@ -79,10 +80,10 @@ struct LiveSession {
             let unfinished = try await self.engine.unfinished()
             switch unfinished.count {
             case 1: return RunID(unfinished[0].id)
-            case 0: Terminal.say("every run has ended; nothing is to be resumed")
+            case 0: Terminal.say("there is no unfinished run to resume")
             default:
                 let ids = unfinished.map(\.id).joined(separator: ", ")
-                Terminal.say("several runs have not ended: name one of \(ids)")
+                Terminal.say("several runs are unfinished; name one of \(ids)")
             }
         } catch {
             try await self.fail(error)
@@ -111,7 +112,7 @@ struct LiveSession {
             let left = try await self.engine.doubts(leftBy: run)
             await self.engine.close()
             Terminal.output("\(run) \(outcome.rawValue)")
-            Terminal.say("'selfheal show \(run)' tells what was done")
+            Terminal.say("for details: selfheal show \(run)")
             if let left {
                 Terminal.say(left.text)
             }
@@ -121,7 +122,7 @@ struct LiveSession {
         } catch let code as ExitCode {
             throw code
         } catch {
-            Terminal.say("run \(run) stops here, and 'selfheal resume \(run)' can go on with it once the cause is gone")
+            Terminal.say("run \(run) was interrupted; fix the cause, then continue it with 'selfheal resume \(run)'")
             try await self.fail(error)
         }
     }
@@ -138,9 +139,9 @@ struct LiveSession {
         Interrupts.listen { [engine = self.engine] in
             let request = OperatorRequest.cancel(run: run.text, because: "Ctrl-C")
             let answer = try? await engine.desk.answer(request, from: UnixUser.current, about: engine.reach(run))
-            return "\(answer?.text ?? "the run cannot be cancelled now"); Ctrl-C again leaves it as it is"
+            return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to exit without waiting"
         } leave: {
-            "left as it is; 'selfheal resume \(run)' finds out what became of what was in flight"
+            "the run was interrupted; 'selfheal resume \(run)' collects the results of its running commands"
         }
     }
 }

@@ -67,7 +67,7 @@ struct PreparedRun {
             Terminal.say(DiagnosticRenderer(files: files, usesColour: usesColour).render(settled.diagnostics))
         }
         guard !settled.diagnostics.hasErrors else {
-            Terminal.say("nothing was started")
+            Terminal.say("the run was not started")
             throw ExitCode.askedWrongly
         }
         return settled.plan
@@ -146,7 +146,7 @@ struct PreparedRun {
             Terminal.say(DiagnosticRenderer(files: runbook.files, usesColour: usesColour).render(diagnostics))
         }
         guard !diagnostics.hasErrors else {
-            Terminal.say("nothing was started")
+            Terminal.say("the run was not started")
             throw ExitCode.askedWrongly
         }
     }

@@ -70,7 +70,8 @@ final class RemoteSession: Sendable {
             }
             let hint = "'selfheal show \(self.run)'"
             Terminal.say(
-                "the daemon tells no more, because this terminal was too slow; run \(self.run) goes on: \(hint)"
+                "the daemon stopped sending progress, because this terminal was too slow; run \(self.run) "
+                    + "continues, see \(hint)"
             )
             throw ExitCode.weFailed
         } catch let code as ExitCode {
@@ -78,7 +79,7 @@ final class RemoteSession: Sendable {
         } catch {
             Terminal.say(EngineError(describing: error).message)
             if self.machine.withLock({ $0 != nil }) {
-                Terminal.say("run \(self.run) is in the store, and the next 'selfheal serve' goes on with it")
+                Terminal.say("run \(self.run) is in the store, and the next 'selfheal serve' resumes it")
             }
             throw ExitCode.weFailed
         }
@@ -100,7 +101,7 @@ final class RemoteSession: Sendable {
             try self.end(outcome, doubt)
         case .stopped(let reason):
             Terminal.endPrompt()
-            Terminal.say("run \(self.run) stops where it is, and a person has to look: \(reason)")
+            Terminal.say("run \(self.run) was interrupted and needs an operator: \(reason)")
             throw ExitCode.weFailed
         case .refused(let refusal):
             guard refusal.kind != .takesNone else {
@@ -124,9 +125,9 @@ final class RemoteSession: Sendable {
     private func began(_ binding: RunBinding, _ freeze: String?) {
         self.machine.withLock { $0 = RunMachine(binding: binding) }
         Terminal.say("run \(binding.run): \(binding.plan.title)")
-        Terminal.say("the daemon carries it out: Ctrl-C cancels it, and without this terminal it goes on")
+        Terminal.say("the daemon executes this run; Ctrl-C cancels it, and it continues if this terminal closes")
         if let freeze {
-            Terminal.say("\(freeze); nothing that changes the world is sent until 'selfheal unfreeze'")
+            Terminal.say("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
         }
     }
 
@@ -142,7 +143,7 @@ final class RemoteSession: Sendable {
 
     private func end(_ outcome: RunOutcome, _ doubt: String?) throws -> Never {
         Terminal.output("\(self.run) \(outcome.rawValue)")
-        Terminal.say("'selfheal show \(self.run)' tells what was done")
+        Terminal.say("for details: selfheal show \(self.run)")
         if let doubt {
             Terminal.say(doubt)
         }
@@ -164,9 +165,9 @@ final class RemoteSession: Sendable {
     private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
         Interrupts.listen {
             let answer = try? await self.line.send(.cancel(run: run.text, because: "Ctrl-C"))
-            return "\(answer?.text ?? "the run cannot be cancelled now"); Ctrl-C again looks away"
+            return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to detach"
         } leave: {
-            "run \(run) goes on: 'selfheal show \(run)' tells how, 'selfheal cancel \(run)' ends it"
+            "run \(run) continues; follow it with 'selfheal show \(run)', or stop it with 'selfheal cancel \(run)'"
         }
     }
 }

@@ -18,8 +18,8 @@ extension ServiceFiles {
             return nil
         }
         return deaf.kind == .alert
-            ? "nobody can send '\(deaf.text)'; say who may: 'http: { listen: \"127.0.0.1:9480\", alertmanager: { token: … } }'"
-            : "nobody can post to '\(deaf.text)': 'http: { webhooks: { \(deaf.name): { token: … } } }' is not there"
+            ? "'\(deaf.text)' cannot be received; add 'http: { listen: \"127.0.0.1:9480\", alertmanager: { token: … } }'"
+            : "'\(deaf.text)' cannot be received; add 'http: { webhooks: { \(deaf.name): { token: … } } }'"
     }
 
     private static func hears(_ alert: PlanAlert, _ configuration: SelfhealConfiguration) -> Bool {

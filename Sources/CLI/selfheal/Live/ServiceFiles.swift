@@ -115,7 +115,7 @@ final class ServiceFiles: Sendable {
         }
         guard !isWrong else {
             if !self.found.withLock({ $0.isWatching }) {
-                Terminal.say("nothing is watched until that is mended")
+                Terminal.say("the daemon cannot start until this is fixed")
             }
             throw ExitCode.askedWrongly
         }
@@ -126,7 +126,7 @@ final class ServiceFiles: Sendable {
     /// What a window names and is not there: it would hold back nothing, and nobody would notice.
     private static func problems(in windows: [MaintenanceWindow], runbooks: [String]) -> [String] {
         windows.flatMap { window -> [String] in
-            let zone = SystemZones.knows(window.timezone) ? [] : ["there is no time zone '\(window.timezone)'"]
+            let zone = SystemZones.knows(window.timezone) ? [] : ["unknown time zone '\(window.timezone)'"]
             let strangers = (window.runbooks ?? []).filter { !runbooks.contains($0) }
             return (zone + strangers.map { "no runbook '\($0)' is watched" }).map {
                 "'watch: { maintenance: … }': \($0)"
@@ -208,7 +208,7 @@ final class ServiceFiles: Sendable {
         }
         if let objection {
             Terminal.say(
-                "\(path): people are asked before it starts, although it says 'autonomy: automatic': \(objection)"
+                "\(path): starts need approval despite 'autonomy: automatic', because \(objection)"
             )
         }
         self.found.withLock { $0.trials[key] = .some(objection) }

@@ -35,26 +35,27 @@ struct StoreState {
     /// Says on standard error that everything is held back, if it is.
     func mentionFreeze() async {
         if let freeze = await self.freeze() {
-            Terminal.say("\(freeze); nothing that changes the world is sent until 'selfheal unfreeze'")
+            Terminal.say("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
         }
     }
 
     /// What the engine is that has the store, and what to do about it.
     func holder() async -> String {
         guard let process = self.engine else {
-            return "it has ended in the meantime: try again"
+            return "that engine has exited in the meantime; try again"
         }
         if Self.words(of: process).dropFirst().first == "serve" {
-            return "it is 'selfheal serve', which goes on with every run by itself: 'selfheal runs' lists them"
+            return "that engine is 'selfheal serve', which resumes every run automatically; 'selfheal runs' lists them"
         }
         let runs = await self.read { try await $0.runs(.unfinished) } ?? []
         guard let run = runs.last else {
-            return "wait until it has ended"
+            return "wait until that engine has exited"
         }
         let gate =
             run.state == RunState.waitingForApproval.rawValue
-            ? "; it waits for an approval, and 'selfheal show \(run.id)' tells how to answer" : ""
-        return "it drives run \(run.id) of '\(run.runbook)'\(gate); wait for it, or 'selfheal cancel \(run.id)' ends it"
+            ? ", which is waiting for approval (see 'selfheal show \(run.id)')" : ""
+        return "that engine is executing run \(run.id) of '\(run.runbook)'\(gate); wait for it, or stop it with "
+            + "'selfheal cancel \(run.id)'"
     }
 
     private func read<Value: Sendable>(_ body: (RunStore) async throws -> Value) async -> Value? {

@@ -62,7 +62,9 @@ struct TerminalApprovals {
 
     private func ask(_ gate: Gate) async {
         guard let person = self.person else {
-            Terminal.say("you are nobody in the configuration's 'people:'; others answer with 'selfheal approve'")
+            Terminal.say(
+                "you are not listed under 'people:' in the configuration; an approver must run 'selfheal approve'"
+            )
             return
         }
         let watcher = Task { await self.endPromptWhenClosed(gate.step) }
@@ -73,7 +75,8 @@ struct TerminalApprovals {
         var answer: String?
         repeat {
             // The second time it is clear that a word alone was not understood.
-            let plea = answer == nil ? "" : "Please answer 'yes' or 'no', or press Ctrl-D to leave it to others. "
+            let plea =
+                answer == nil ? "" : "Please answer 'yes' or 'no', or press Ctrl-D to leave it to other approvers. "
             Terminal.prompt("\(plea)Approve '\(gate.step)' as \(person.name)? [yes/no] ")
             answer = await Self.readLine()?.lowercased()
         } while answer.map { !["y", "yes", "n", "no"].contains($0) } ?? false && !Task.isCancelled
@@ -82,7 +85,7 @@ struct TerminalApprovals {
         case "y", "yes": decision = .granted
         case "n", "no": decision = .denied
         default:
-            Terminal.say("not answered; 'selfheal approve \(gate.voteArguments(in: self.run))' does it later")
+            Terminal.say("not answered; to approve later, run 'selfheal approve \(gate.voteArguments(in: self.run))'")
             return
         }
         let request = OperatorRequest.vote(

@@ -53,11 +53,11 @@ struct Timeline {
         self.seen = if case .probed(_, let reports, _) = event { reports } else { [] }
         switch event {
         case .started: return [Line(at: at, weight: .main, text: "the run starts")]
-        case .refused(let reason, _): return [Line(at: at, weight: .alarm, text: "the run does not begin: \(reason)")]
-        case .resumed: return [Line(at: at, weight: .alarm, text: "an engine takes the run up again")]
+        case .refused(let reason, _): return [Line(at: at, weight: .alarm, text: "the run is refused: \(reason)")]
+        case .resumed: return [Line(at: at, weight: .alarm, text: "the run is resumed")]
         case .began(let effect, _):
             self.begun[effect] = at
-            return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): begun")]
+            return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): started")]
         case .ended(let effect, let report, _):
             // What was not sent took no time, and its reason is long enough.
             let wasSent = if case .notSent = report.ending { false } else { true }
@@ -73,10 +73,10 @@ struct Timeline {
             let text = "settled by \(settlement.by): \(step) \(what) (\(settlement.because))"
             return [Line(at: at, weight: .main, text: text)]
         case .triggerCleared(let what, _):
-            return [Line(at: at, weight: .main, text: "what it was started for is over, and it goes on: \(what)")]
+            return [Line(at: at, weight: .main, text: "trigger resolved; the run continues: \(what)")]
         case .told(let notice, let deliveries, _):
             return deliveries.map { delivery in
-                let text = delivery.failure.map { "could not be told: \($0)" } ?? delivery.warning ?? "told"
+                let text = delivery.failure.map { "delivery failed: \($0)" } ?? delivery.warning ?? "delivered"
                 let weight: Weight = delivery.problem == nil ? .detail : .alarm
                 let what = notice.isApprovalRequest ? "approval request " : ""
                 return Line(at: at, weight: weight, text: "\(delivery.channel): \(text) (\(what)\(notice))")
@@ -92,25 +92,27 @@ struct Timeline {
             guard case .inquire = effect else {
                 return []
             }
-            return [Line(at: at, weight: .detail, text: "\(self.name(of: act.effect)): what became of it?")]
-        case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): being stopped")]
+            return [Line(at: at, weight: .detail, text: "\(self.name(of: act.effect)): checking its result")]
+        case .stop(let effect): return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): stopping")]
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
             let left = gate.deadline.elapsed(since: at)
-            let how = "'selfheal approve \(gate.voteArguments(in: self.run))' answers"
-            let head = "\(gate.step): waits for \(gate.needed) of \(who), at most \(left.rounded); \(how)"
+            let how = "To approve: selfheal approve \(gate.voteArguments(in: self.run))"
+            let head =
+                "\(gate.step): waiting for \(gate.needed.counted("approval")) from \(who) (timeout "
+                + "\(left.rounded)). \(how)"
             return [Line(at: at, weight: .main, text: head)]
                 + gate.message.split(separator: "\n").map { Line(at: at, weight: .main, text: "  \($0)") }
         case .tell(let notice):
             let channels = notice.channels.joined(separator: ", ")
-            return [Line(at: at, weight: .main, text: "tells \(channels): \(notice.message)")]
+            return [Line(at: at, weight: .main, text: "notifying \(channels): \(notice.message)")]
         case .finish(let outcome, let reason):
             let why = reason.isEmpty ? "" : ": \(reason)"
             return [
                 Line(
                     at: at,
                     weight: outcome == .succeeded ? .main : .alarm,
-                    text: "the run ends \(outcome.rawValue)\(why)"
+                    text: "the run ends as \(outcome.rawValue)\(why)"
                 )
             ]
         case .note(let note): return self.lines(for: note, at: at)
@@ -146,8 +148,10 @@ struct Timeline {
             let place = target.map { " on \($0)" } ?? ""
             let wait = moment.elapsed(since: at).rounded
             return [Line(at: at, weight: .detail, text: "\(step)\(place): attempt \(attempt) in \(wait): \(reason)")]
-        case .waiting(let step, _, let reason): return [Line(at: at, weight: .detail, text: "\(step) waits: \(reason)")]
-        case .halted(let step, let reason): return [Line(at: at, weight: .alarm, text: "\(step) halts: \(reason)")]
+        case .waiting(let step, _, let reason):
+            return [Line(at: at, weight: .detail, text: "\(step) is waiting: \(reason)")]
+        case .halted(let step, let reason):
+            return [Line(at: at, weight: .alarm, text: "\(step) stops early: \(reason)")]
         case .chose: return []
         case .voteCounted(let step, let vote, let have, let needed):
             let comment = vote.comment.isEmpty ? "" : " (\(vote.comment))"
@@ -179,7 +183,7 @@ struct Timeline {
         [report.standardOutput, report.standardError].flatMap { text -> [Line] in
             let lines = text.split(separator: "\n", omittingEmptySubsequences: true)
             let left = lines.count - self.outputLines
-            let more = left > 0 ? ["… \(left) more before; --format json has them"] : []
+            let more = left > 0 ? ["… \(left) earlier lines omitted; use --format json to see them"] : []
             let shown = more + lines.suffix(self.outputLines).map { String($0).shortened(to: self.outputWidth) }
             return shown.map { Line(at: at, weight: .detail, text: "│ \($0.printable)") }
         }
@@ -224,7 +228,7 @@ extension Action {
         guard case .request = self.command, case .exited(let status) = report.ending else {
             return report.ending.text
         }
-        return status == 0 ? "no answer" : "answered \(status)"
+        return status == 0 ? "no response" : "HTTP status \(status)"
     }
 }
 
@@ -234,7 +238,7 @@ extension CommandReport.Ending {
         case .exited(status: 0): "done"
         case .exited(let status): "exit status \(status)"
         case .signalled(let name): "ended by signal \(name)"
-        case .timedOut: "not done in time, stopped"
+        case .timedOut: "timed out and was stopped"
         case .stopped: "stopped"
         case .notSent(let reason): "not sent: \(reason)"
         case .inDoubt(let reason, _): "in doubt: \(reason)"
@@ -250,7 +254,7 @@ extension Ignored {
         case .vote(let step, let person, let refusal):
             "the vote of \(person) at \(step) does not count: \(refusal.rawValue)"
         case .settlement(let step, let reason): "ignored at \(step): \(reason)"
-        case .earlyClock: "ignored: the clock was early"
+        case .earlyClock: "ignored: a timer fired early"
         }
     }
 }

@@ -63,7 +63,7 @@ package enum AlertReader {
             do throws(Refusal) {
                 let place = "alerts[\(index)]"
                 guard let name = alert["labels"]?["alertname"]?.stringValue, !name.isEmpty else {
-                    throw Refusal("\(place): there is no label 'alertname' with a text")
+                    throw Refusal("\(place): the label 'alertname' is missing or empty")
                 }
                 let isFiring = try self.isFiring(alert, groupStatus: groupStatus, at: now, place)
                 if isFiring, !isWanted(name) {
@@ -116,13 +116,13 @@ package enum AlertReader {
             case .string(let text): labels[member.name] = text
             case .int, .double, .bool: labels[member.name] = member.value.text
             case .null: break
-            case .array, .object: throw Refusal("\(place): the label '\(member.name.prefix(60))' is no string")
+            case .array, .object: throw Refusal("\(place): the label '\(member.name.prefix(60))' is not a string")
             }
         }
         try self.check(labels, place)
         let began = self.timestamp("startsAt", of: alert) ?? ""
         guard began.utf8.count <= self.timestampBytes, !began.utf8.contains(0) else {
-            throw Refusal("\(place): 'startsAt' is no moment")
+            throw Refusal("\(place): 'startsAt' is not a valid timestamp")
         }
         var read = Alert(kind: .alert, name: name, labels: labels, isFiring: isFiring, began: began)
         if !isFiring {
@@ -161,7 +161,7 @@ package enum AlertReader {
         do throws(JSONError) {
             return try JSON(parsing: body, limits: JSONLimits(bytes: self.messageBytes, depth: self.depthLimit))
         } catch {
-            throw Refusal("the body is no JSON that we take: \(error)")
+            throw Refusal("the body is not valid JSON: \(error)")
         }
     }
 

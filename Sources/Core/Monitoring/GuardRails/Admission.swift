@@ -203,13 +203,14 @@ package struct Admission: Sendable {
         if count != nil || broker.hasPartitionMonitor,
             let other = inProgress.sorted().first(where: { $0 != broker.name && self.inventory[$0]?.isBroker ?? false })
         {
-            return "\(other) is being taken down, and which replicas are in sync without it shows only afterwards"
+            return "\(other) is being stopped, so the in-sync replicas are unknown until that has finished"
         }
         guard let count, count > 0 else {
             return nil
         }
         return
-            "without \(broker.name) there would be too few replicas in sync for writes to \(count.counted("partition")) (min.insync.replicas)"
+            "without \(broker.name), \(count.counted("partition")) would have too few in-sync replicas to "
+            + "accept writes (min.insync.replicas)"
     }
 
     private func blastRadiusRefusal(_ target: NodeName, _ evidence: Evidence, _ ledger: ChangeLedger) -> String? {
@@ -250,6 +251,6 @@ extension Node {
 extension Freeze {
     /// The reason why an action is not sent during this freeze.
     package var refusal: String {
-        "\(self.text); 'selfheal unfreeze' lifts it"
+        "\(self.text); run 'selfheal unfreeze' to lift the freeze"
     }
 }

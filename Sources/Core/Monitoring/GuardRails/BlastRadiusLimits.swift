@@ -35,7 +35,8 @@ package struct BlastRadiusLimits: Hashable, Sendable {
     package func refusal(of target: NodeName, after touched: Set<NodeName>, in inventory: Inventory) -> String? {
         if let most = self.perRun, touched.count >= most {
             return
-                "this run has changed \(touched.count.counted("target")) already, and \(most) are the most for one run"
+                "this run has already changed \(touched.count.counted("target")), and the blast-radius limit "
+                + "per run is \(most)"
         }
         guard let most = self.perDomain, let domain = inventory[target].flatMap(Self.domain) else {
             return nil
@@ -43,20 +44,21 @@ package struct BlastRadiusLimits: Hashable, Sendable {
         let alike = touched.count { inventory[$0].flatMap(Self.domain) == domain }
         return alike < most
             ? nil
-            : "this run has changed \(alike.counted("target")) of \(domain) already, and \(most) are the most for one failure domain"
+            : "this run has already changed \(alike.counted("target")) in \(domain), and the blast-radius "
+                + "limit per failure domain is \(most)"
     }
 
     /// For `plan`; nothing when there is no limit.
     package var text: String? {
         var parts = [
-            self.perRun.map { "\($0.counted("target")) for one run" },
-            self.perDomain.map { "\($0.counted("target")) of one failure domain" },
+            self.perRun.map { "\($0.counted("target")) per run" },
+            self.perDomain.map { "\($0.counted("target")) per failure domain" },
         ].compactMap { $0 }
         if let together = self.together {
             parts += [
-                together.targets.map { "\($0.counted("target")) within \(together.window) by all runs together" },
+                together.targets.map { "\($0.counted("target")) within \(together.window) across all runs" },
                 together.perDomain.map {
-                    "\($0.counted("target")) of one failure domain within \(together.window) by all runs together"
+                    "\($0.counted("target")) per failure domain within \(together.window) across all runs"
                 },
             ].compactMap { $0 }
         }
@@ -94,7 +96,7 @@ package struct SharedBlastRadiusLimits: Hashable, Sendable {
             return nil
         }
         let alike = lately.filter { inventory[$0.key].flatMap(BlastRadiusLimits.domain) == domain }
-        return alike.count < most ? nil : self.text(alike, " of \(domain)", most, at: moment)
+        return alike.count < most ? nil : self.text(alike, " in \(domain)", most, at: moment)
     }
 
     private func text(_ touched: [NodeName: Instant], _ place: String, _ most: Int, at moment: Instant) -> String {
@@ -102,7 +104,7 @@ package struct SharedBlastRadiusLimits: Hashable, Sendable {
         let frees = touched.values.sorted().dropLast(most - 1).last ?? moment
         let left = (frees + self.window).elapsed(since: moment).rounded
         return
-            "all runs together have changed \(touched.count.counted("target"))\(place) within \(self.window), and \(most) are the most; "
-            + "one more may be in \(left)"
+            "runs have changed \(touched.count.counted("target"))\(place) within \(self.window), and the "
+            + "blast-radius limit is \(most); the next change is allowed in \(left)"
     }
 }

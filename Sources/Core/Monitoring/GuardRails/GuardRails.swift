@@ -85,7 +85,7 @@ struct GuardRails {
     /// The same in words, if it is so.
     static func blindness(_ health: HealthModel, of watched: Int) -> String? {
         self.isBlind(health, of: watched)
-            ? "\(health.count(.unknown)) of \(watched) nodes cannot be seen; the trouble may be our own connection"
+            ? "\(health.count(.unknown)) of \(watched) nodes are unreachable; Selfheal's own network connection may be the cause"
             : nil
     }
 
@@ -105,7 +105,7 @@ struct GuardRails {
             ?? self.verdict(on: runbook, given: run.parameters, after: [])
         switch verdict {
         case .hold(let why, _, _): return why
-        case .observe: return "'\(runbook.name)' says 'autonomy: observe' by now, and starts nothing"
+        case .observe: return "'\(runbook.name)' now has 'autonomy: observe', so it does not start runs"
         case .start, .ask, .refuse: return nil
         }
     }
@@ -120,8 +120,9 @@ struct GuardRails {
         if lately.count >= self.settings.startsBeforeRefusing {
             return .refuse(
                 because:
-                    "it has started \(lately.count.counted("time")) within \(self.settings.brakeWindow) (\(Self.list(lately))); "
-                    + "what keeps coming back needs a person"
+                    "the circuit breaker is open: the runbook started \(lately.count.counted("time")) within "
+                    + "\(self.settings.brakeWindow) (\(Self.list(lately))); an operator must find out why the "
+                    + "problem keeps returning"
             )
         }
         if let hold = self.holdForFailures(runbook, at: moment) ?? self.holdForPauses(runbook, cause, at: moment) {
@@ -144,10 +145,14 @@ struct GuardRails {
             self.runs[place].ended == nil && self.runs[place].runbook == name && cause.concerns(self.runs[place])
         }
         if let own = place.map({ self.runs[$0] }) {
-            return .hold(because: "run \(own.run) of it has not ended", until: nil, onlySubject: own.subject != nil)
+            return .hold(
+                because: "its run \(own.run) is still in progress",
+                until: nil,
+                onlySubject: own.subject != nil
+            )
         }
         if cause.subject == nil, self.isStarting(runbook.name) {
-            return .hold(because: "a run of it is about to begin", until: nil)
+            return .hold(because: "one of its runs is about to start", until: nil)
         }
         return self.holdForDoubts(runbook) ?? self.holdForLocks(runbook)
     }
@@ -160,7 +165,7 @@ struct GuardRails {
         }
         return places.first.map { self.runs[$0].run }.map { run in
             .hold(
-                because: "run \(run) has left something in doubt; 'selfheal show \(run)' tells what there is to settle",
+                because: "run \(run) left a command in doubt; see 'selfheal show \(run)' and settle it",
                 until: nil
             )
         }
@@ -183,8 +188,9 @@ struct GuardRails {
         }
         return .hold(
             because:
-                "\(most.counted("run")) of it in a row did not heal (\(Self.list(failed.reversed()))); it goes on when one by hand "
-                + "has succeeded, or in \((first + window).elapsed(since: moment).rounded)",
+                "its last \(most.counted("run")) did not fix the problem (\(Self.list(failed.reversed()))); "
+                + "it resumes after a successful manual run, or in "
+                + "\((first + window).elapsed(since: moment).rounded)",
             until: first + window
         )
     }
@@ -206,7 +212,7 @@ struct GuardRails {
         let names = busy.isEmpty ? "" : " (\(Self.list(busy.map { self.runs[$0] })))"
         let limit = self.settings.concurrentRuns
         return .hold(
-            because: "triggered runs under way: \(count)\(names), and no more than \(limit) may be at once",
+            because: "the limit of concurrent triggered runs is \(limit); in progress: \(count)\(names)",
             until: nil
         )
     }
@@ -224,13 +230,16 @@ struct GuardRails {
         for lock in runbook.plan.locks.map(\.name) {
             if let holder = self.runs.first(where: { $0.ended == nil && !$0.isAsked && $0.locks.contains(lock) }) {
                 return .hold(
-                    because: "run \(holder.run) of '\(holder.runbook)' has the lock '\(lock)', and "
-                        + "'selfheal show \(holder.run)' tells what that does",
+                    because: "run \(holder.run) of '\(holder.runbook)' holds the lock '\(lock)'; see 'selfheal show "
+                        + "\(holder.run)'",
                     until: nil
                 )
             }
             if let other = self.starting.lazy.filter({ $0.locks.contains(lock) }).map(\.runbook).min() {
-                return .hold(because: "a run of '\(other)' is about to begin, and takes the lock '\(lock)'", until: nil)
+                return .hold(
+                    because: "a run of '\(other)' is about to start and will take the lock '\(lock)'",
+                    until: nil
+                )
             }
         }
         return nil
@@ -242,9 +251,9 @@ struct GuardRails {
     func refusal(ofRunByHand runbook: String) -> String? {
         let others = self.runs.filter { $0.runbook == runbook && $0.ended == nil }
         guard others.isEmpty else {
-            return "'\(runbook)' has not ended: \(Self.list(others))"
+            return "'\(runbook)' is still running: \(Self.list(others))"
         }
-        return self.isStarting(runbook) ? "a run of '\(runbook)' is about to begin" : nil
+        return self.isStarting(runbook) ? "a run of '\(runbook)' is about to start" : nil
     }
 
     private func holdForPauses(_ runbook: WatchedRunbook, _ cause: Cause, at moment: Instant) -> Verdict? {
@@ -258,7 +267,8 @@ struct GuardRails {
             let left = (last + cooldown).elapsed(since: moment)
             return .hold(
                 because:
-                    "its last run ended \(moment.elapsed(since: last).rounded) ago, and it rests for \(cooldown): \(left.rounded) more",
+                    "its last run ended \(moment.elapsed(since: last).rounded) ago, and its cooldown of "
+                    + "\(cooldown) ends in \(left.rounded)",
                 until: last + cooldown,
                 onlySubject: true
             )
@@ -271,7 +281,7 @@ struct GuardRails {
                 and: self.starting.count { $0.runbook == runbook.name },
                 at: moment,
                 "it has started",
-                "its limit is"
+                "its rate limit is"
             )
         {
             return hold
@@ -282,8 +292,8 @@ struct GuardRails {
             of: self.runs.indices.lazy.filter { self.runs[$0].person == nil }.map { self.runs[$0].began },
             and: self.starting.count,
             at: moment,
-            "triggered runs have begun",
-            "the limit of all together is"
+            "triggered runs have started",
+            "the overall rate limit is"
         )
     }
 
@@ -318,11 +328,11 @@ struct GuardRails {
         let share =
             "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"
         if isPanic, !runbook.plan.isForMassFailure {
-            return .hold(because: "\(share), and it is not written for that ('mass_failure: true')", until: nil)
+            return .hold(because: "\(share), and the runbook does not set 'mass_failure: true'", until: nil)
         }
         switch runbook.plan.autonomy {
         case .observe: return .observe
-        case .approve: return .ask(because: "'autonomy: approve'")
+        case .approve: return .ask(because: "the runbook has 'autonomy: approve'")
         case .automatic:
             if isPanic {
                 return .ask(because: share)
@@ -332,7 +342,8 @@ struct GuardRails {
             }
             if lately.count >= self.settings.startsBeforeAsking {
                 return .ask(
-                    because: "it has started within \(self.settings.brakeWindow) already (\(Self.list(lately)))"
+                    because:
+                        "it has already started within the last \(self.settings.brakeWindow) (\(Self.list(lately)))"
                 )
             }
             return .start

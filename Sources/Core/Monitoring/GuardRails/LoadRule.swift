@@ -12,7 +12,7 @@ package struct LoadRule: Hashable, Sendable {
         package var query: String
         package var above: Int
 
-        package init(_ name: String = "the load of the cluster", query: String, above: Int) {
+        package init(_ name: String = "the cluster load", query: String, above: Int) {
             self.name = name
             self.query = query
             self.above = above
@@ -63,22 +63,22 @@ extension LoadRule {
 
     func judge(_ reading: LoadReading?, staleAfter: Milliseconds, at moment: Instant) -> Finding {
         guard let reading, moment.elapsed(since: reading.at) <= staleAfter else {
-            return .unknown("the load of the cluster has not been told lately")
+            return .unknown("there is no recent measurement of the cluster load")
         }
-        var override = self.unless == nil ? "" : ", and what would override that cannot be told"
+        var override = self.unless == nil ? "" : ", and the override metric is unknown"
         if let unless = self.unless, case .number(let critical) = reading.answers[unless.query] {
             guard critical <= Double(unless.above) else {
                 return .calm
             }
-            override = ", and what would override that is \(Self.text(critical)), not above \(unless.above)"
+            override = ", and the override metric is \(Self.text(critical)), not above \(unless.above)"
         }
         var finding = Finding.calm
         for load in self.loads {
-            switch reading.answers[load.query] ?? .problem("it has not been asked for yet") {
+            switch reading.answers[load.query] ?? .problem("it has not been queried yet") {
             case .number(let number) where number > Double(load.above):
                 return .busy("\(load.name) is \(Self.text(number)), above \(load.above)\(override)")
             case .number: break
-            case .problem(let problem): finding = .unknown("\(load.name) cannot be told: \(problem)")
+            case .problem(let problem): finding = .unknown("\(load.name) is unknown: \(problem)")
             }
         }
         return finding

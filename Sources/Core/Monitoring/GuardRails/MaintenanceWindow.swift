@@ -72,7 +72,7 @@ struct Maintenance: Hashable, Sendable {
         let why = window.because.isEmpty ? "" : ": \(window.because)"
         let left = end.elapsed(since: moment).rounded
         return (
-            "maintenance until \(zone.text(end)) (\(window.timezone)), \(left) more\(why)",
+            "maintenance window until \(zone.text(end)) (\(window.timezone)), \(left) left\(why)",
             now + end.elapsed(since: moment)
         )
     }

@@ -47,8 +47,9 @@ package struct PeerGroupMargin: Hashable, Sendable {
             return nil
         }
         return
-            "without \(self.target) \(absent.count + 1) of \(self.company.count) nodes like it would not be known to serve, which is \(share) % and above "
-            + "the panic threshold of \(self.threshold) % (\(absent.enumeration)); by itself only a runbook does that which says "
-            + "'mass_failure: true', and only when people have agreed that it begins"
+            "without \(self.target), \(absent.count + 1) of \(self.company.count) nodes in its peer group "
+            + "would be down or unknown (\(absent.enumeration)). That is \(share) %, above the panic threshold "
+            + "of \(self.threshold) %. A triggered run may exceed it only with 'mass_failure: true' and an "
+            + "approved start"
     }
 }

@@ -52,7 +52,7 @@ extension Plan {
             place: place,
             action: .finish(
                 outcome: .cancelled,
-                message: Template(.literal("nobody agreed that it starts"), place: place)
+                message: Template(.literal("the start was not approved"), place: place)
             ),
             routes: Routes(succeeded: .end, otherwise: .end)
         )

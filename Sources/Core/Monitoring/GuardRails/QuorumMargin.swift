@@ -47,18 +47,19 @@ package struct QuorumMargin: Hashable, Sendable {
             if voter == self.target {
                 isTargetServing = isServing
             } else if others.contains(voter) {
-                absent.append("\(voter) is being acted upon")
+                absent.append("\(voter) has a command in progress")
             } else if isServing == true {
                 serving += 1
             } else {
-                absent.append("\(voter) \(isServing == false ? "does not serve" : "cannot be seen")")
+                absent.append("\(voter) \(isServing == false ? "is not serving" : "is unreachable")")
             }
         }
         guard serving < quorum, isTargetServing != false else {
             return nil
         }
         return
-            "without \(self.target) there would be no quorum: \(serving) of the other \(self.voters.count - 1) voters serve, "
-            + "and it takes \(quorum) (\(absent.joined(separator: ", ")))"
+            "without \(self.target) there would be no quorum: \(serving) of the other "
+            + "\(self.voters.count - 1) voters are serving, and the quorum is \(quorum) "
+            + "(\(absent.joined(separator: ", ")))"
     }
 }

@@ -71,7 +71,7 @@ struct FlapDetector: Hashable, Sendable {
     /// Why a node is not believed, if it is not.
     func text(_ node: NodeName, _ settings: MonitorSettings) -> String? {
         self.flapping.contains(node)
-            ? "\(node) flaps: it has changed more than \(settings.flapChanges.counted("time")) within \(settings.flapWindow)"
+            ? "\(node) is flapping: its health changed more than \(settings.flapChanges.counted("time")) within \(settings.flapWindow)"
             : nil
     }
 }

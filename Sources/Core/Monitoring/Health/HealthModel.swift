@@ -34,7 +34,7 @@ package struct HealthModel: Hashable, Sendable {
             switch self {
             case .up: "is up"
             case .down: "is down"
-            case .unknown: "cannot be seen"
+            case .unknown: "is unreachable"
             }
         }
     }
@@ -194,9 +194,11 @@ package struct HealthModel: Hashable, Sendable {
         switch facts["answered"] {
         case .bool(true):
             return facts["serving"] == nil
-                ? "it answers, and does not say whether it serves\(mode)" : "it answers, and does not serve\(mode)"
+                ? "it responds but does not report whether it is serving\(mode)"
+                : "it responds but is not serving\(mode)"
         case .bool(false): return "connection refused"
-        default: return facts["serving"] == nil ? "it says nothing of whether it serves" : "it does not serve\(mode)"
+        default:
+            return facts["serving"] == nil ? "it does not report whether it is serving" : "it is not serving\(mode)"
         }
     }
 

@@ -28,6 +28,7 @@ package struct InventoryLoss: Hashable, Sendable {
         let names = self.gone.prefix(Self.namesShown).joined(separator: ", ")
         let more = self.gone.count > Self.namesShown ? " …" : ""
         return
-            "the configuration has lost \(self.gone.count) of its \(self.before.counted("node")) at once (\(names)\(more)); see whether that is meant"
+            "\(self.gone.count) of \(self.before.counted("node")) were removed from the configuration at "
+            + "once (\(names)\(more)); check that this is intended"
     }
 }

@@ -55,11 +55,11 @@ struct MonitorResults: Hashable, Sendable {
         return NodeMonitor.merged(
             monitors.map { monitor in
                 guard let word = said[monitor.name] else {
-                    return (monitor, ["problem": .string("it has not looked yet")])
+                    return (monitor, ["problem": .string("no probe result yet")])
                 }
                 let age = moment.elapsed(since: word.at)
                 guard age <= self.settings.lifetime(of: monitor) else {
-                    return (monitor, ["problem": .string("it last said something \(age.rounded) ago")])
+                    return (monitor, ["problem": .string("the last probe result is \(age.rounded) old")])
                 }
                 return (monitor, word.facts)
             }

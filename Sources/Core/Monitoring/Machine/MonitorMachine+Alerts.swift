@@ -74,8 +74,8 @@ extension MonitorMachine {
         self.tell(
             .critical,
             first.runbook,
-            "No runbook that is watched asks any more for what waits: \(first.alert.text)\(more). "
-                + "Unless one does within \(Self.strayPatience), nothing is done for it."
+            "No loaded runbook has a trigger for the waiting \(first.alert.text)\(more). It will be dropped "
+                + "unless such a runbook is loaded within \(Self.strayPatience)."
         )
     }
 
@@ -83,7 +83,7 @@ extension MonitorMachine {
         let over = self.strays.filter { $0.until <= self.now }.map(\.accepted.number)
         if !over.isEmpty {
             self.strays.removeAll { [now = self.now] in $0.until <= now }
-            self.effects.append(.answer(over, "no runbook that is watched waits for it any more"))
+            self.effects.append(.answer(over, "no loaded runbook has a trigger for it any more"))
         }
     }
 
@@ -98,17 +98,17 @@ extension MonitorMachine {
                 && waiting.trigger.unless?.isMet(by: accepted.alert, for: waiting.accepted.alert) ?? false
         }
         self.answerCalledOff(over)
-        return "it has called off what waits for it"
+        return "it inhibited a waiting trigger"
     }
 
     private mutating func answerCalledOff(_ over: [AlertQueue.Waiting]) {
         guard let last = over.last, let unless = last.trigger.unless else {
             return
         }
-        let text = "'\(unless.text)' called it off within \(unless.within)"
+        let text = "inhibited by '\(unless.text)' within \(unless.within)"
         let runbook = last.accepted.runbook
         let isLast = self.alerts.isEmpty(for: runbook)
-        let reason = "\(self.reason(last)); \(text)\(isLast ? "" : "; others wait")"
+        let reason = "\(self.reason(last)); \(text)\(isLast ? "" : "; other alerts are still waiting")"
         self.decide(Decision(runbook: runbook, kind: isLast ? .quiet : .holding, at: self.now, reason: reason))
         self.effects.append(.answer(over.map(\.accepted.number), text))
     }
@@ -133,7 +133,7 @@ extension MonitorMachine {
         self.strays.removeAll { subjects[$0.accepted.alert.subject]?.ends(whatBegan: $0.accepted.alert.began) ?? false }
         for waiting in self.alerts.remove(endedBy: alerts) {
             let text = waiting.accepted.alert.text
-            let reason = "\(text) is over before anything was begun for it"
+            let reason = "\(text) resolved before a run started"
             self.decide(Decision(runbook: waiting.accepted.runbook, kind: .quiet, at: self.now, reason: reason))
         }
         self.resolveRuns(by: subjects)
@@ -223,7 +223,10 @@ extension MonitorMachine {
             self.starting[Start(runbook: first.accepted.runbook, subject: first.concern)]?.twins =
                 Dictionary(twins.map { ($0.subject, $0.accepted.alert.began) }) { $1 }
             self.effects.append(
-                .answer(twins.map(\.accepted.number), "the run for \(first.accepted.alert.text) is for it, too")
+                .answer(
+                    twins.map(\.accepted.number),
+                    "deduplicated: the run for \(first.accepted.alert.text) also covers it"
+                )
             )
         }
         return !twins.isEmpty
@@ -248,7 +251,11 @@ extension MonitorMachine {
     private mutating func hold(_ waiting: AlertQueue.Waiting, because why: String, until end: Instant?) {
         let name = waiting.accepted.runbook
         let reason = "\(self.reason(waiting)); \(why)"
-        self.tellThatItWaits(self.runbooks[self.position(of: name)], "'\(name)' waits although \(reason)", until: end)
+        self.tellThatItWaits(
+            self.runbooks[self.position(of: name)],
+            "'\(name)' is delayed although \(reason)",
+            until: end
+        )
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }
 
@@ -261,7 +268,7 @@ extension MonitorMachine {
         case .start: because = nil
         case .ask(let why): because = why
         case .observe:
-            let text = "'autonomy: observe' tells people and starts nothing"
+            let text = "'autonomy: observe' only notifies, so no run was started"
             self.answer(waiting, .observed, "\(reason); \(text)")
             let parameters = try? runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
             self.tellWhatItWouldDo(runbook, parameters ?? runbook.parameters, reason)
@@ -275,7 +282,9 @@ extension MonitorMachine {
         do throws(WatchedRunbook.MissingLabel) {
             let parameters = try runbook.parameters(from: waiting.accepted.alert, waiting.trigger)
             guard self.launch(runbook, parameters, for: .alert(waiting), asking: because, reason) else {
-                self.effects.append(.answer([waiting.accepted.number], "people must agree, and there is nobody to ask"))
+                self.effects.append(
+                    .answer([waiting.accepted.number], "the start needs approval, but no approver is configured")
+                )
                 return false
             }
             return true
@@ -293,6 +302,6 @@ extension MonitorMachine {
 
     private func reason(_ waiting: AlertQueue.Waiting) -> String {
         let age = self.now.elapsed(since: waiting.accepted.at).rounded
-        return "\(waiting.accepted.alert.text) came \(age) ago"
+        return "\(waiting.accepted.alert.text) arrived \(age) ago"
     }
 }

@@ -13,7 +13,7 @@ extension MonitorMachine {
     private static let planningPause = Milliseconds.seconds(1)
 
     mutating func tellWhatItWouldDo(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
-        var text = "'\(runbook.name)' would start: \(reason). It only observes."
+        var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. Trigger: \(reason)."
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
             text += " \(self.plan(runbook, parameters))"
@@ -30,9 +30,9 @@ extension MonitorMachine {
             requestedBy: "selfheal"
         )
         let acts = PlanPreview(of: binding).steps.compactMap(\.change)
-        let more = acts.count > Self.actsTold ? ["\(acts.count - Self.actsTold) more, which 'selfheal plan' shows"] : []
+        let more = acts.count > Self.actsTold ? ["\(acts.count - Self.actsTold) more (see 'selfheal plan')"] : []
         let list = (acts.prefix(Self.actsTold) + more).joined(separator: "; ")
-        return acts.isEmpty ? "A run would change nothing." : "A run could come to \(list)."
+        return acts.isEmpty ? "A run would change nothing." : "Possible actions: \(list)."
     }
 }
 

@@ -62,7 +62,7 @@ extension MonitorMachine {
         known.locks = locks
         self.remember(known)
         if self.watchedRunbooks.contains(runbook) {
-            let reason = "\(person) asked for run \(run)"
+            let reason = "\(person) requested run \(run)"
             self.decide(Decision(runbook: runbook, kind: .started, at: self.now, reason: reason))
         }
         self.effects.append(.carryOut(run))
@@ -78,10 +78,10 @@ extension MonitorMachine {
         }
         guard let runbook = self.runbooks.first(where: { $0.name == known.runbook }) else {
             return known.person == nil
-                ? "'\(known.runbook)' is not watched any more, so that no guard rail can judge it" : nil
+                ? "'\(known.runbook)' is no longer loaded, so its guard rails cannot be checked" : nil
         }
         guard self.getsAcquainted() else {
-            return "the daemon is taking its first look at the cluster"
+            return "the daemon is still running its first health checks"
         }
         self.update(run) { ($0.isWaiting, $0.placeKeptUntil) = (true, nil) }
         if let obstacle = self.guardRails.obstacle(to: known, of: runbook, at: self.now) {
@@ -120,7 +120,7 @@ extension MonitorMachine {
     mutating func startFailed(_ start: Start, _ reason: String) {
         self.starting[start] = nil
         let runbook = start.runbook
-        self.tell(.critical, runbook, "'\(runbook)' should have started and could not: \(reason)")
+        self.tell(.critical, runbook, "'\(runbook)' was triggered but could not start: \(reason)")
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
@@ -147,7 +147,7 @@ extension MonitorMachine {
             let runbook = self.runbooks.first(where: { $0.name == known.runbook }),
             case .hold(let why, _, _)? = self.guardRails.holdForFailures(runbook, at: now)
         {
-            self.tell(.critical, known.runbook, "'\(known.runbook)' does not start by itself for now: \(why).")
+            self.tell(.critical, known.runbook, "Automatic starts of '\(known.runbook)' are suspended: \(why).")
         }
         self.planToSeeWhetherItHelped(run)
     }
@@ -165,7 +165,7 @@ extension MonitorMachine {
         self.tell(
             .warning,
             run.runbook,
-            "A place is free, and is kept for \(Self.placeOffer): approve run \(run.run) again."
+            "A run slot is now free, and is reserved for \(Self.placeOffer). Approve run \(run.run) again."
         )
     }
 
@@ -204,17 +204,19 @@ extension MonitorMachine {
             }
             let span = self.now.elapsed(since: holding.since).rounded
             let text =
-                "ended \(after.outcome.rawValue), and '\(holding.trigger.condition.text)' still holds, since \(span) ago"
+                "ended as \(after.outcome.rawValue), but its trigger '\(holding.trigger.condition.text)' has "
+                + "been true for \(span)"
             self.tell(
                 .critical,
                 name,
-                "Run \(after.run) of '\(name)' \(text). It is not started again for that."
+                "Run \(after.run) of '\(name)' \(text). The runbook will not start again until the trigger "
+                    + "has cleared."
             )
             // No news for the log, which has the message; whoever asks why hears more than that it was started.
             let decision = runbook.decision(
                 .refused,
                 at: self.now,
-                "run \(after.run) \(text); it is not started again for that"
+                "run \(after.run) \(text); the runbook will not start again until the trigger has cleared"
             )
             self.decisions[name] = decision
             self.history.add(decision)

@@ -54,7 +54,8 @@ extension MonitorMachine {
             self.tell(
                 .info,
                 run.runbook,
-                "What run \(run.run) of '\(run.runbook)' answers is over: \(alert.text). It goes on; 'selfheal cancel' ends it."
+                "The trigger of run \(run.run) of '\(run.runbook)' has resolved: \(alert.text). The run "
+                    + "continues; use 'selfheal cancel' to stop it."
             )
         }
         self.withdrawResolvedRuns()

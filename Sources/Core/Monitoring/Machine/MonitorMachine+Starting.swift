@@ -20,13 +20,13 @@ extension MonitorMachine {
         }
         let held = self.now.elapsed(since: firing.since).rounded
         let given = firing.parameters.map { ", with \($0.key) \($0.value.text)" }.sorted().joined()
-        let reason = "'\(firing.trigger.condition.text)' holds since \(held) ago\(given)"
+        let reason = "'\(firing.trigger.condition.text)' has been true for \(held)\(given)"
         if free != nil {
             self.runbooks[index].spend(firing.place)
             self.holdUntil[runbook.name] = nil
         }
         if let run = self.runAlreadyHealing(runbook.name, firing) {
-            self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was started for it before"))
+            self.decide(runbook.decision(.started, at: self.now, "\(reason); run \(run) was already started for it"))
             self.runbooks[index].started(run, for: firing.name, about: firing.subject, at: self.now)
             self.planToSeeWhetherItHelped(run)
         } else {
@@ -49,7 +49,7 @@ extension MonitorMachine {
                 runbook.decision(
                     .observed,
                     at: self.now,
-                    "\(reason); 'autonomy: observe' tells people and starts nothing"
+                    "\(reason); 'autonomy: observe' only notifies, so no run was started"
                 )
             )
             self.tellWhatItWouldDo(runbook, parameters, reason)
@@ -58,7 +58,7 @@ extension MonitorMachine {
             self.tellThatItIsRefused(runbook, reason, why)
         case .hold(let why, let until, _):
             self.holdUntil[runbook.name] = until
-            self.tellThatItWaits(runbook, "'\(runbook.name)' waits although \(reason): \(why)", until: until)
+            self.tellThatItWaits(runbook, "'\(runbook.name)' is delayed: \(why). Trigger: \(reason)", until: until)
             self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
         }
     }
@@ -85,7 +85,8 @@ extension MonitorMachine {
         if let why {
             guard !self.settings.askFrom.isEmpty else {
                 let obstacle =
-                    "people must agree (\(why)), and the configuration names nobody to ask ('watch: { ask: { from: [role:on_call] } }')"
+                    "the start needs approval (\(why)), but no approver is configured; add 'watch: { ask: { "
+                    + "from: [role:on_call] } }'"
                 self.decide(runbook.decision(.refused, at: self.now, "\(reason); \(obstacle)"))
                 self.tellThatItIsRefused(runbook, reason, obstacle)
                 return false
@@ -95,7 +96,8 @@ extension MonitorMachine {
                 self.settings.askFrom,
                 for: self.settings.askFor,
                 telling: self.settings.channels,
-                because: "May '\(plan.title)' start? \(reason). \(self.troubles(of: runbook))Why you are asked: \(why)."
+                because: "Start '\(plan.title)'? \(self.troubles(of: runbook))Trigger: \(reason). Approval is needed "
+                    + "because \(why)."
             )
         }
         self.starting[Start(runbook: runbook.name, subject: subject)] = Beginning(
@@ -105,7 +107,7 @@ extension MonitorMachine {
             locks: runbook.plan.locks.map(\.name),
             isAsked: why != nil
         )
-        let asked = why.map { "; people are asked first: \($0)" } ?? ""
+        let asked = why.map { "; approval is needed first because \($0)" } ?? ""
         self.decide(runbook.decision(.started, at: self.now, reason + asked))
         self.effects.append(
             .start(
@@ -127,6 +129,6 @@ extension MonitorMachine {
             let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()
             return nodes.isEmpty ? "" : "\(words): \(nodes.enumeration). "
         }
-        return sentence("Not serving", .down) + sentence("Cannot be seen", .unknown)
+        return sentence("Not serving", .down) + sentence("Unreachable", .unknown)
     }
 }

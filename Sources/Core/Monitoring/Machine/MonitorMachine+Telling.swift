@@ -35,7 +35,7 @@ extension MonitorMachine {
         self.tell(
             .critical,
             runbook.name,
-            "'\(runbook.name)' does not start although \(reason): \(why)",
+            "'\(runbook.name)' was not started: \(why). Trigger: \(reason)",
             .decision,
             on: "\(runbook.name) is refused"
         )
@@ -62,14 +62,18 @@ extension MonitorMachine {
                 continue
             }
             let span = self.now.elapsed(since: silence.since).rounded
-            texts.append("'\(runbook.name)' (whether '\(silence.condition)' holds, for \(span): \(silence.reason))")
+            texts.append("'\(runbook.name)' ('\(silence.condition)' has been unknown for \(span): \(silence.reason))")
             severity = runbook.plan.severity.rank < severity.rank ? runbook.plan.severity : severity
             self.runbooks[index].silences.tell()
             self.tellings.toldOfSilence(runbook.name, at: self.now)
         }
         let more = texts.count > Self.silencesShown ? " and \(texts.count - Self.silencesShown) more" : ""
         let list = texts.prefix(Self.silencesShown).joined(separator: ", ")
-        self.tell(severity, nil, "Nobody can tell whether these must start, and so they do not: \(list)\(more).")
+        self.tell(
+            severity,
+            nil,
+            "These runbooks cannot start because their triggers cannot be evaluated: \(list)\(more)."
+        )
     }
 
     private func mayTell(_ runbook: WatchedRunbook) -> Bool {
@@ -89,12 +93,12 @@ extension MonitorMachine {
             self.tell(
                 .critical,
                 nil,
-                "\(unseen) of \(self.schedule.nodes.count) nodes cannot be seen. The trouble may be our own connection: nothing is started until more "
-                    + "of them answer."
+                "\(unseen) of \(self.schedule.nodes.count) nodes are unreachable. Selfheal's own network "
+                    + "connection may be the cause, so no run starts until more nodes respond."
             )
         } else {
             self.effects.append(.note(.sighted))
-            self.tell(.info, nil, "More than half of the nodes can be seen again.")
+            self.tell(.info, nil, "More than half of the nodes are reachable again.")
         }
     }
 }

@@ -361,8 +361,9 @@ package struct MonitorMachine: Hashable, Sendable {
         self.tell(
             .warning,
             nil,
-            "The machine's clock was set \(jump < 0 ? "back" : "ahead") by \(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures go by "
-                + "the new time; the times in log and journal go by the old one until the daemon is restarted."
+            "The system clock was set \(jump < 0 ? "back" : "forward") by "
+                + "\(Milliseconds(abs(jump)).rounded). Maintenance windows, 'cron' and signatures use the new "
+                + "time. The log and the journal use the old time until the daemon is restarted."
         )
     }
 
@@ -379,8 +380,8 @@ package struct MonitorMachine: Hashable, Sendable {
         self.tell(
             .info,
             nil,
-            "Somebody watches: of \(self.schedule.nodes.count.counted("node")) there are \(counts). Triggered runs since the last such word: "
-                + "\(began). The next one comes in \(pause)."
+            "Heartbeat: monitoring \(self.schedule.nodes.count.counted("node")) (\(counts)). Triggered runs "
+                + "since the last heartbeat: \(began). Next heartbeat in \(pause)."
         )
     }
 
@@ -455,7 +456,11 @@ package struct MonitorMachine: Hashable, Sendable {
         self.effects.append(.note(.health(node, news, problem: HealthModel.reason(in: facts))))
         if self.flaps.changed(node, at: self.now, self.settings), let text = self.flaps.text(node, self.settings) {
             self.effects.append(.note(.flapping(node, text)))
-            self.tell(.warning, nil, "\(text). It counts as unknown until it is steady, and nothing starts for it.")
+            self.tell(
+                .warning,
+                nil,
+                "\(text). Its health counts as unknown until it is stable, so it triggers no runs."
+            )
         }
     }
 

@@ -45,7 +45,7 @@ struct NotificationRateLimiter: Hashable, Sendable {
         self.said[weight] = moments
         defer { self.swallowed = 0 }
         return self.swallowed == 0
-            ? message : "\(message) (Not told before this, because there were too many: \(self.swallowed).)"
+            ? message : "\(message) (Earlier notifications suppressed by the rate limit: \(self.swallowed).)"
     }
 }
 

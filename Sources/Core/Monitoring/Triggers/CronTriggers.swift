@@ -115,12 +115,13 @@ struct CronTriggers: Hashable, Sendable {
     func outlook(of runbook: String, at moment: Instant) -> String? {
         let texts = self.entries.filter { $0.runbook == runbook }.flatMap { entry -> [String] in
             guard let zone = entry.zone, entry.schedule != nil else {
-                return ["'\(entry.trigger.text)' never comes: the time zone \(entry.trigger.timezone) cannot be read"]
+                return ["'\(entry.trigger.text)' never fires: the time zone \(entry.trigger.timezone) cannot be loaded"]
             }
             let next = entry.next.map { next in
                 let left = next.elapsed(since: moment + self.offset).rounded
                 return
-                    "'\(entry.trigger.text)' (\(entry.trigger.timezone)) comes next at \(zone.text(next)), in \(left)"
+                    "'\(entry.trigger.text)' (\(entry.trigger.timezone)) next fires at \(zone.text(next)), "
+                    + "in \(left)"
             }
             return [next, entry.missed].compactMap { $0 }
         }
@@ -139,12 +140,12 @@ extension CronTriggers.Entry {
     fileprivate func words(_ count: Int, last: String, isLate: Bool) -> String {
         let what =
             switch (isLate, self.trigger.catchUp) {
-            case (true, .once): "'catch_up: once' makes one run of it"
-            case (true, _): "'catch_up: skip' makes no run of it"
-            case (false, _): "one run is for all of them"
+            case (true, .once): "'catch_up: once' starts one run"
+            case (true, _): "'catch_up: skip' starts no run"
+            case (false, _): "one run covers all of them"
             }
-        return "'\(self.trigger.text)' (\(self.trigger.timezone)) came \(count.counted("time")) while nobody watched"
-            + "\(isLate ? ", the last one at \(last)" : ""); \(what)"
+        return "'\(self.trigger.text)' (\(self.trigger.timezone)) was due \(count.counted("time")) while the daemon "
+            + "was not running\(isLate ? ", last at \(last)" : ""); \(what)"
     }
 }
 

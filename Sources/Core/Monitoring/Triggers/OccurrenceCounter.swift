@@ -50,6 +50,6 @@ struct OccurrenceCounter: Hashable, Sendable {
         guard let times, case let count = self.lately(trigger, times, at: moment).count, count > 0 else {
             return nil
         }
-        return "has come \(count.counted("time")) within \(times.window), and it takes \(times.count)"
+        return "was received \(count.counted("time")) within \(times.window), and the trigger needs \(times.count)"
     }
 }

@@ -102,7 +102,9 @@ package struct WatchedRunbook: Hashable, Sendable {
             }
             guard let label = alert.label(pair.value) else {
                 guard let value = values[pair.name] ?? parameter.defaultValue else {
-                    throw MissingLabel(text: "it has no label '\(pair.value)', which says what '\(pair.name)' is")
+                    throw MissingLabel(
+                        text: "it has no label '\(pair.value)', which the parameter '\(pair.name)' needs"
+                    )
                 }
                 values[pair.name] = value
                 continue
@@ -113,7 +115,8 @@ package struct WatchedRunbook: Hashable, Sendable {
             let text = self.nodeParameters.value(of: pair.name, for: label)
             guard let fact = ParameterText.fact(text, of: parameter.kind) else {
                 throw MissingLabel(
-                    text: "its label '\(pair.value)' is no value of '\(pair.name)', which is \(parameter.kind.example)"
+                    text: "its label '\(pair.value)' is not valid for the parameter '\(pair.name)'; expected "
+                        + "\(parameter.kind.example)"
                 )
             }
             values[pair.name] = fact
@@ -393,7 +396,8 @@ package struct WatchedRunbook: Hashable, Sendable {
             return nil
         }
         return
-            "\(subject == nil ? "'\(condition)'" : "its condition") does not hold\(subject == nil ? "" : " of that") any more"
+            "\(subject == nil ? "'\(condition)'" : "its condition") is no longer "
+            + "true\(subject == nil ? "" : " for these parameters")"
     }
 
     /// What ``idleDecision(at:)`` will be.
@@ -420,8 +424,8 @@ package struct WatchedRunbook: Hashable, Sendable {
                 return self.decision(
                     .holding,
                     at: moment,
-                    "'\(watch.trigger.condition.text)' holds since \(held.rounded) ago; it must for \(watch.trigger.holdsFor), "
-                        + "that is \(until.elapsed(since: moment).rounded) more"
+                    "'\(watch.trigger.condition.text)' is pending for \(held.rounded) of "
+                        + "\(watch.trigger.holdsFor) (\(until.elapsed(since: moment).rounded) left)"
                 )
             }
         }
@@ -433,7 +437,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             return self.decision(
                 .holding,
                 at: moment,
-                "'\(condition)' holds; it starts in \(rest) unless \(unless.words)"
+                "'\(condition)' is true; the run starts in \(rest) unless \(unless.words)"
             )
         }
         for (watch, finding) in zip(self.watches, self.findings) {
@@ -441,7 +445,7 @@ package struct WatchedRunbook: Hashable, Sendable {
                 return self.decision(
                     .unknown,
                     at: moment,
-                    "whether '\(watch.trigger.condition.text)' holds cannot be told: \(reason)"
+                    "'\(watch.trigger.condition.text)' is unknown: \(reason)"
                 )
             }
         }
@@ -452,7 +456,7 @@ package struct WatchedRunbook: Hashable, Sendable {
                 ?? self.watches[index].explanation
         }
         let alerts = (self.plan.alerts ?? []).map {
-            $0.kind == .cron ? "'\($0.text)' has not come" : "no '\($0.text)' asks for it"
+            $0.kind == .cron ? "'\($0.text)' is not due" : "no '\($0.text)' is waiting"
         }
         return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
     }
@@ -464,9 +468,9 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
         let came = since + self.watches[index].trigger.holdsFor
         guard let unless = self.watches[index].trigger.unless, let called = self.calledOff[index], called >= came else {
-            return "holds, and was acted upon"
+            return "is true, and was already handled"
         }
-        return "holds, and '\(unless.text)' called it off"
+        return "is true, but was inhibited by '\(unless.text)'"
     }
 
     func decision(_ kind: Decision.Kind, at moment: Instant, _ reason: String) -> Decision {
@@ -500,11 +504,11 @@ extension Plan {
         }
         if let parameter = self.parameterWithoutGiver {
             let what = parameter.kind == .secret ? "is a secret" : "has no default"
-            return "the parameter '\(parameter.name)' \(what), and nobody is there to give it when a trigger fires"
+            return "the parameter '\(parameter.name)' \(what), and no trigger provides it"
         }
         guard self.autonomy != .approve || !settings.askFrom.isEmpty else {
-            return "'autonomy: approve' asks people before it starts; say whom: "
-                + "'watch: { ask: { from: [role:on_call] } }'"
+            return "'autonomy: approve' needs approvers; add 'watch: { ask: { from: [role:on_call] } }' to the "
+                + "configuration"
         }
         return nil
     }

@@ -79,9 +79,9 @@ package struct ApprovalGate: Hashable, Sendable {
 
 /// Why a vote did not count.
 package enum VoteRefusal: String, Hashable, Sendable {
-    case otherDigest = "it was given for something else than the gate shows"
-    case notAnApprover = "they are not among those who may answer"
-    case ownRequest = "they asked for the run themselves"
-    case duplicate = "they have voted already"
-    case gateNotOpen = "no gate is open there"
+    case otherDigest = "its digest does not match the open approval"
+    case notAnApprover = "they are not an eligible approver"
+    case ownRequest = "they requested the run"
+    case duplicate = "they have already voted"
+    case gateNotOpen = "that step is not waiting for approval"
 }

@@ -282,15 +282,15 @@ extension ApprovalScope {
         let later = touches.filter(\.isLater).map(\.line)
         var lines: [String] = []
         if !told.isEmpty {
-            let place = isWhole ? "It touches" : "In its list of steps it touches"
+            let place = isWhole ? "Affected hosts" : "Affected hosts in this block"
             let isAll = later.isEmpty && !self.canUndo
-            lines.append((["\(place)\(isAll ? " nothing but" : ""):"] + told).paragraph)
+            lines.append((["\(place)\(isAll ? "" : " include"):"] + told).paragraph)
         }
         if !later.isEmpty {
-            lines.append((["Cannot be told yet:"] + later).paragraph)
+            lines.append((["Determined later:"] + later).paragraph)
         }
         if self.canUndo {
-            lines.append("If it fails, what was done is undone.")
+            lines.append("If the run fails, completed steps are undone.")
         }
         return lines.map { "\n\($0)" }.joined()
     }
@@ -353,13 +353,13 @@ extension ApprovalScope.Touch {
 
     private var placeText: String {
         switch self.place {
-        case .nodes(let nodes): nodes.isEmpty ? "nothing" : nodes.enumeration
-        case .local: "the engine's own machine"
-        case .request(let method): "what a \(method) request reaches"
-        case .call(let runbook): "does what the runbook '\(runbook)' says"
-        case .expression(let text): "what '\(text)' is then"
+        case .nodes(let nodes): nodes.isEmpty ? "none" : nodes.enumeration
+        case .local: "the local machine"
+        case .request(let method): "the target of a \(method) request"
+        case .call(let runbook): "the targets of the runbook '\(runbook)'"
+        case .expression(let text): "the result of '\(text)'"
         case .foundBy(let steps):
-            "what \(steps.map { "'\($0)'" }.joined(separator: " and ")) \(steps.count == 1 ? "finds" : "find")"
+            "the nodes found by \(steps.map { "'\($0)'" }.joined(separator: " and "))"
         }
     }
 }
@@ -383,7 +383,10 @@ extension RunContext {
         }
         let names = strangers.map(\.text).joined(separator: ", ")
         let agreed = approved.isEmpty ? "none" : approved.map(\.text).joined(separator: ", ")
-        return "people approved this step for \(agreed), and now it would touch \(names); ask again"
+        return self.wording(
+            "this step was approved for \(agreed), but would now affect \(names); it needs a new approval",
+            firstRelease: "people approved this step for \(agreed), and now it would touch \(names); ask again"
+        )
     }
 }
 

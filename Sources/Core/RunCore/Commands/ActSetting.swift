@@ -57,13 +57,13 @@ extension ActionRendering {
         var setting = Action.Setting(become: self.become(action, on: target, context))
         for template in action.environment ?? [] {
             guard let variable = context.variable(template.name, template.value, with: extra) else {
-                return .refused("the value of '\(template.name)' cannot be told")
+                return .refused(context.undetermined("the value of '\(template.name)'"))
             }
             setting.environment.append(variable)
         }
         if let template = action.directory {
             guard let directory = context.exactText(of: template, with: extra) else {
-                return .refused("the directory cannot be told")
+                return .refused(context.undetermined("the directory"))
             }
             guard directory.hasPrefix("/") else {
                 return .refused("the directory '\(directory)' is not an absolute path")
@@ -72,7 +72,7 @@ extension ActionRendering {
         }
         if let template = action.input {
             guard let input = context.variable("stdin", template, with: extra) else {
-                return .refused("the standard input cannot be told")
+                return .refused(context.undetermined("the standard input"))
             }
             setting.input = input
         }

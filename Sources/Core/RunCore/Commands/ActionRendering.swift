@@ -21,19 +21,19 @@ package enum ActionRendering {
 
     static func render(_ action: RequestAction, _ context: RunContext) -> ActionRendering {
         guard let url = context.exactText(of: action.url) else {
-            return .refused("the address cannot be told")
+            return .refused(context.undetermined("the address"))
         }
         var headers: [Action.Variable] = []
         for header in action.headers {
             guard let variable = context.variable(header.name, header.value) else {
-                return .refused("the header '\(header.name)' cannot be told")
+                return .refused(context.undetermined("the header '\(header.name)'"))
             }
             headers.append(variable)
         }
         var body: Action.Variable?
         if let template = action.body {
             guard let variable = context.variable("body", template) else {
-                return .refused("the body cannot be told")
+                return .refused(context.undetermined("the body"))
             }
             body = variable
         }
@@ -61,14 +61,14 @@ package enum ActionRendering {
         case .command(let templates):
             let words = templates.compactMap { context.exactText(of: $0, with: extra) }
             guard words.count == templates.count else {
-                return .refused("a value in the command cannot be told")
+                return .refused(context.undetermined("a value in the command"))
             }
             return .command(.arguments(words), summary: words.joined(separator: " "))
         case .script(let text, let templates):
             var environment: [Action.Variable] = []
             for template in templates {
                 guard let variable = context.variable(template.name, template.value, with: extra) else {
-                    return .refused("the value of '\(template.name)' cannot be told")
+                    return .refused(context.undetermined("the value of '\(template.name)'"))
                 }
                 environment.append(variable)
             }

@@ -178,7 +178,7 @@ struct CommandMachine: Hashable, Sendable {
         }
         let untouched = self.lanes.count { $0.isUntouched }
         if untouched > 0, let reason = self.haltReason {
-            context.note(.halted(step.key, reason: "\(reason); \(untouched) more are left alone"))
+            context.note(.halted(step.key, reason: "\(reason); the remaining \(untouched) were not touched"))
         }
     }
 

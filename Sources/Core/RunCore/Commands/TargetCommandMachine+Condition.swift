@@ -34,7 +34,7 @@ extension TargetCommandMachine {
         }
         if self.phase != .queued, let other = context.actUnderWay {
             let who = "\(other.step)\(other.target.map { " on \($0)" } ?? "")"
-            context.note(.waiting(step.key, self.target, reason: "'require' is looked at when \(who) is over"))
+            context.note(.waiting(step.key, self.target, reason: "'require' will be checked when \(who) has finished"))
         }
         self.move(to: .queued, step, &context)
         return false
@@ -53,7 +53,7 @@ extension TargetCommandMachine {
         case .unknown(let why):
             let reason =
                 context.evidence(against: requirement).map { "\($0): \(why)" }
-                ?? "'\(requirement.text)' cannot be told: \(why)"
+                ?? context.undetermined("'\(requirement.text)'") + ": \(why)"
             self.finish(.refused, reason: reason, step, &context)
         }
     }

@@ -63,7 +63,7 @@ extension TargetCommandMachine {
                 ? context.explanation(ofFalse: verify.expect, with: names) : "'\(verify.expect.text)' does not hold"
             proof.isKnown = true
         case .unknown(let why):
-            proof.last = "'\(verify.expect.text)' cannot be told: \(why)"
+            proof.last = context.explanation(ofUnknown: verify.expect, because: why)
             proof.isKnown = false
         }
         guard !isLastProbe else {
@@ -83,7 +83,12 @@ extension TargetCommandMachine {
                 self.fail(.timedOut, reason: reason, step, &context)
             } else {
                 let why =
-                    step.planned.state.retry == nil ? "" : "; what was done is not sent again without 'repeat: safe'"
+                    step.planned.state.retry == nil
+                    ? ""
+                    : context.wording(
+                        "; a completed command is not retried without 'repeat: safe'",
+                        firstRelease: "; what was done is not sent again without 'repeat: safe'"
+                    )
                 self.finish(.timedOut, reason: reason + why, step, &context)
             }
             return

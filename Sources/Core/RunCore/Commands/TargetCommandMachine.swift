@@ -224,7 +224,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         for attempt in attempts
         where effect == EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: attempt) {
             let place = self.target.map { " on \($0)" } ?? ""
-            let what = "the end of '\(last.summary)'\(place), attempt \(attempt), came after it was settled"
+            let what = "the result of '\(last.summary)'\(place), attempt \(attempt), arrived after it was settled"
             context.note(.ignored(.notWaitedFor(what)))
         }
     }
@@ -379,7 +379,8 @@ struct TargetCommandMachine: Hashable, Sendable {
         if act.value.effectClass.changesTheWorld {
             context.worldChanged()
         }
-        let said = "\(settlement.by) says that it \(settlement.happened ? "happened" : "did not happen")"
+        let claim = context.wording("confirmed that the command", firstRelease: "says that it")
+        let said = "\(settlement.by) \(claim) \(settlement.happened ? "happened" : "did not happen")"
         let reason = "\(said): \(settlement.because)"
         if settlement.happened {
             self.finish(.succeeded, reason: reason, step, &context)

@@ -18,7 +18,7 @@ enum Targeting {
         let value = context.evaluate(targets.nodes)
         guard case .list(let elements) = value else {
             let why = value.uncertainty.map { ": \($0)" } ?? ""
-            return .refused("the targets '\(targets.nodes.text)' cannot be told\(why)")
+            return .refused(context.undetermined("the targets '\(targets.nodes.text)'") + why)
         }
         var nodes: [NodeName] = []
         for element in elements {
@@ -30,7 +30,12 @@ enum Targeting {
             }
         }
         guard !nodes.isEmpty else {
-            return .refused("the targets '\(targets.nodes.text)' are none")
+            return .refused(
+                context.wording(
+                    "the list of targets '\(targets.nodes.text)' is empty",
+                    firstRelease: "the targets '\(targets.nodes.text)' are none"
+                )
+            )
         }
         if let expected = targets.expected, !expected.contains(nodes.count) {
             return .refused(

@@ -15,6 +15,12 @@ extension RunContext {
         condition.text.utf8.count > FalseClauses.quoteLimit && self.binding.digestVersion != nil
     }
 
+    /// Says why a condition is unknown, and quotes the condition only if it is short.
+    func explanation(ofUnknown condition: Expression, because reason: String) -> String {
+        let subject = self.prefersValues(to: condition) ? "the condition" : "'\(condition.text)'"
+        return "\(self.undetermined(subject)): \(reason)"
+    }
+
     /// The facts that a wait's condition read in its last probe; `nil` if the condition should be quoted instead.
     func evidence(against until: Expression, in reports: [ProbeReport]) -> String? {
         guard self.prefersValues(to: until) else {

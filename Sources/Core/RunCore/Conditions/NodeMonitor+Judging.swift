@@ -113,8 +113,8 @@ extension NodeMonitor {
             let clause = healthy.text.contains("||") ? nil : first?.text
             facts["problem"] = .string("'\(clause ?? healthy.text)' does not hold\(self.evidence(in: facts))")
         case let value where facts["problem"].isNone:
-            let why = value.uncertainty.map { "\($0)" } ?? "it is no condition"
-            facts["problem"] = .string("whether '\(healthy.text)' holds cannot be told: \(why)")
+            let why = value.uncertainty.map { "\($0)" } ?? "it is not a boolean"
+            facts["problem"] = .string("'\(healthy.text)' could not be determined: \(why)")
         default: break
         }
     }
@@ -159,7 +159,7 @@ extension NodeMonitor {
                 return nil
             }
             if !(200...399).contains(status) {
-                facts["problem"] = .string("it answers with status \(status)")
+                facts["problem"] = .string("it responded with status \(status)")
             }
             return .bool((200...399).contains(status))
         // Who speaks TLS lives; whether its certificate is good is for `healthy:` to say.

@@ -135,7 +135,7 @@ struct TriggerView: Hashable, Sendable {
                 continue
             }
             self.sights[place].at = now
-            self.take(["problem": .string("it was last seen \(now.elapsed(since: at)) ago")], nil, at: place)
+            self.take(["problem": .string("the last probe result is \(now.elapsed(since: at)) old")], nil, at: place)
         }
         self.staleAt = self.sights.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
@@ -165,7 +165,7 @@ struct TriggerView: Hashable, Sendable {
     /// A run that would not know what it is about does not start.
     private mutating func give(_ name: String, _ value: CELValue, of plan: Plan) -> Verdict {
         if let reason = value.uncertainty {
-            return .unknown(reason: "what '\(name)' is cannot be told: \(reason)")
+            return .unknown(reason: "the parameter '\(name)' is unknown: \(reason)")
         }
         let text =
             if case .duration(let length) = value { "\(Milliseconds(nanoseconds: length.nanoseconds).count)ms" } else {
@@ -173,7 +173,7 @@ struct TriggerView: Hashable, Sendable {
             }
         let kind = plan.parameters.first { $0.name == name }?.kind ?? .string
         guard let fact = ParameterText.fact(text, of: kind) else {
-            return .unknown(reason: "'\(text)' is no value of '\(name)', which is \(kind.example)")
+            return .unknown(reason: "'\(text)' is not valid for the parameter '\(name)'; expected \(kind.example)")
         }
         self.parameters[name] = fact
         return .holds

@@ -73,7 +73,7 @@ extension RunMachine {
         guard stale.isEmpty else {
             let nodes = stale.map(\.text).joined(separator: ", ")
             return .unknown(
-                reason: "\(nodes) \(stale.count == 1 ? "was" : "were") not looked at since something changed"
+                reason: "\(nodes) \(stale.count == 1 ? "was" : "were") not probed after the last change"
             )
         }
         return Evidence(self.knowledge.verdict(on: condition))

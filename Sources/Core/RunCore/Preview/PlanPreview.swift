@@ -105,8 +105,8 @@ package struct PlanPreview: Sendable {
         guard self.longest == Self.endless else {
             return nil
         }
-        let why = self.unbounded.first.map { "how long '\($0.step)' takes depends on '\($0.expression)'" }
-        return "no bound: \(why ?? "it has none"), which only the run can tell; a 'deadline' gives it one"
+        let why = self.unbounded.first.map { "the duration of '\($0.step)' depends on '\($0.expression)'" }
+        return "unbounded: \(why ?? "a step has no time limit"); add a 'deadline' to limit it"
     }
 
     /// The longest that the whole run can take: the main list, cut short by the run's deadline, then undoing and the lists at its end.
@@ -339,7 +339,7 @@ package struct PlanPreview: Sendable {
         let known = self.selections.union(Self.fixedNames)
         let isCertain =
             expression.reads.isEmpty && expression.cel.referencedPaths.allSatisfy { known.contains($0.root) }
-        return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("only the run can tell"))
+        return isCertain ? self.context.evaluate(expression) : .unknown(CELUnknown("known only at run time"))
     }
 
     private static let fixedNames: Set<String> = ["parameters", "settings", "cluster", "clusters"]

@@ -27,7 +27,7 @@ struct CallMachine: Hashable, Sendable {
             return nil
         }
         let frame = Frame(of: action, in: context) { [context] in context.evaluate($0) }
-        if let reason = Self.refusal(of: frame, action) {
+        if let reason = Self.refusal(of: frame, action, context) {
             return StepCompletion(.refused, reason: reason)
         }
         let runbook = RunbookMachine(action.regions, prefix: "\(step.key)/", frame: frame, startedAt: context.now)
@@ -128,7 +128,7 @@ struct CallMachine: Hashable, Sendable {
     }
 
     /// Works out what the called runbook sees; what cannot be told is not given.
-    private static func refusal(of frame: Frame, _ action: CallAction) -> String? {
+    private static func refusal(of frame: Frame, _ action: CallAction, _ context: RunContext) -> String? {
         for parameter in action.parameters where action.arguments.contains(where: { $0.name == parameter.name }) {
             let value = frame.parameters[parameter.name] ?? .null
             if parameter.kind == .secret {
@@ -136,9 +136,12 @@ struct CallMachine: Hashable, Sendable {
                     return "the parameter '\(parameter.name)' is given no secret"
                 }
             } else if let why = value.uncertainty {
-                return "the parameter '\(parameter.name)' cannot be told: \(why)"
+                return context.undetermined("the parameter '\(parameter.name)'") + ": \(why)"
             } else if !parameter.kind.admits(value) {
-                return "'\(value.text)' is no value of the parameter '\(parameter.name)'"
+                return context.wording(
+                    "'\(value.text)' is not a valid value for the parameter '\(parameter.name)'",
+                    firstRelease: "'\(value.text)' is no value of the parameter '\(parameter.name)'"
+                )
             }
         }
         return nil

@@ -40,7 +40,10 @@ struct LoopMachine: Hashable, Sendable {
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         guard !self.elements.isEmpty else {
-            return StepCompletion(.skipped, reason: "there is nothing to do it for")
+            return StepCompletion(
+                .skipped,
+                reason: context.wording("the list is empty", firstRelease: "there is nothing to do it for")
+            )
         }
         return self.fill(step, &context)
     }

@@ -191,7 +191,10 @@ struct SequenceMachine: Hashable, Sendable {
             let key = self.key(of: planned, visit)
             guard visit <= planned.state.maxVisits else {
                 let times = planned.state.maxVisits == 1 ? "once" : "\(planned.state.maxVisits) times"
-                let reason = "it was entered \(times), which is its max_visits"
+                let reason = context.wording(
+                    "it has already run \(times), which is its max_visits",
+                    firstRelease: "it was entered \(times), which is its max_visits"
+                )
                 context.failedStep = key.text
                 context.reason = reason
                 return .right(.failed(key, .failed, reason: reason))

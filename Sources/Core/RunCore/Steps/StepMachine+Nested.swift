@@ -135,7 +135,7 @@ extension StepMachine {
 
     mutating func begin(_ action: ForEachAction, _ context: inout RunContext) -> StepCompletion? {
         guard case .list(let elements) = context.evaluate(action.elements) else {
-            return StepCompletion(.refused, reason: "the elements '\(action.elements.text)' cannot be told")
+            return StepCompletion(.refused, reason: context.undetermined("the elements '\(action.elements.text)'"))
         }
         var loop = LoopMachine(elements: elements)
         let completion = loop.begin(self, &context)

@@ -22,7 +22,7 @@ extension StepMachine {
                     context
                 )
             else {
-                return StepCompletion(.refused, reason: "a value in the probe cannot be told")
+                return StepCompletion(.refused, reason: context.undetermined("a value in the probe"))
             }
             let request = context.nextRequest()
             self.phase = .probing(request, order)
@@ -53,7 +53,7 @@ extension StepMachine {
         case .refused(let reason): return StepCompletion(.refused, reason: reason)
         case .nodes(let nodes):
             guard let order = ProbeRequest(action.probe, targets: nodes, timeout: action.probeTimeout, context) else {
-                return StepCompletion(.refused, reason: "a value in the probe cannot be told")
+                return StepCompletion(.refused, reason: context.undetermined("a value in the probe"))
             }
             var watch = WaitMachine(order: order, until: context.now + (self.timeout ?? action.timeout))
             watch.look(&context)
@@ -123,7 +123,7 @@ extension StepMachine {
             case .unknown(let reason):
                 // Whatever comes after it may not be the first that holds.
                 completion.next = action.ifUnknown ?? action.otherwise
-                completion.reason = "'\(branch.when.text)' cannot be told: \(reason)"
+                completion.reason = context.explanation(ofUnknown: branch.when, because: reason)
                 context.reason = completion.reason ?? ""
                 context.failedStep = self.key.text
             }
@@ -148,7 +148,13 @@ extension StepMachine {
 
     mutating func begin(pause length: Expression, _ context: RunContext) -> StepCompletion? {
         guard case .duration(let duration) = context.evaluate(length) else {
-            return StepCompletion(.refused, reason: "'\(length.text)' is no known duration")
+            return StepCompletion(
+                .refused,
+                reason: context.wording(
+                    "the duration '\(length.text)' is unknown",
+                    firstRelease: "'\(length.text)' is no known duration"
+                )
+            )
         }
         let until = context.now + Milliseconds(nanoseconds: duration.nanoseconds)
         guard until > context.now else {

@@ -260,7 +260,7 @@ struct StepMachine: Hashable, Sendable {
         case .holds: return self.prepare(&context)
         case .fails: return StepCompletion(.skipped, reason: context.explanation(ofFalse: guardExpression))
         case .unknown(let reason):
-            return StepCompletion(.refused, reason: "'\(guardExpression.text)' cannot be told: \(reason)")
+            return StepCompletion(.refused, reason: context.explanation(ofUnknown: guardExpression, because: reason))
         }
     }
 
@@ -281,13 +281,25 @@ struct StepMachine: Hashable, Sendable {
     private mutating func work(_ context: inout RunContext) -> StepCompletion? {
         if let expression = self.planned.state.timeout {
             guard let length = self.length(expression, context) else {
-                return StepCompletion(.refused, reason: "'\(expression.text)' is no known duration above zero")
+                return StepCompletion(
+                    .refused,
+                    reason: context.wording(
+                        "'\(expression.text)' is unknown or not greater than zero",
+                        firstRelease: "'\(expression.text)' is no known duration above zero"
+                    )
+                )
             }
             self.timeout = length
         }
         if let expression = self.planned.state.pause {
             guard let length = self.length(expression, context) else {
-                return StepCompletion(.refused, reason: "'\(expression.text)' is no known duration above zero")
+                return StepCompletion(
+                    .refused,
+                    reason: context.wording(
+                        "'\(expression.text)' is unknown or not greater than zero",
+                        firstRelease: "'\(expression.text)' is no known duration above zero"
+                    )
+                )
             }
             self.pause = length
         }

@@ -115,9 +115,13 @@ struct WaitMachine: Hashable, Sendable {
         }
         let reason =
             switch verdict {
-            case .holds: "held \(self.streak) of \(action.consecutive) times"
+            case .holds:
+                context.wording(
+                    "true in \(self.streak) of \(action.consecutive) consecutive probes",
+                    firstRelease: "held \(self.streak) of \(action.consecutive) times"
+                )
             case .fails: "'\(action.until.text)' does not hold"
-            case .unknown(let why): "'\(action.until.text)' cannot be told: \(why)"
+            case .unknown(let why): context.explanation(ofUnknown: action.until, because: why)
             }
         if reason != self.lastReason {
             self.lastReason = reason

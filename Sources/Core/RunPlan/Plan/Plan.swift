@@ -281,7 +281,7 @@ extension Destination: Codable {
         case let other:
             throw DecodingError.dataCorruptedError(
                 in: container,
-                debugDescription: "no destination is called '\(other)'"
+                debugDescription: "unknown destination '\(other)'"
             )
         }
     }

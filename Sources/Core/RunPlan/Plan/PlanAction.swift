@@ -458,14 +458,14 @@ package struct Batch: Hashable, Sendable, Codable {
         if let ramp = self.ramp, !ramp.isEmpty {
             parts.append("\(ramp.map(text).joined(separator: ", then ")), then \(text(self.size)) at once")
         } else {
-            parts.append(self.size == .number(1) ? "one after the other" : "\(text(self.size)) at once")
+            parts.append(self.size == .number(1) ? "one at a time" : "\(text(self.size)) at once")
         }
         if self.pause > .zero {
             parts.append("\(self.pause) between batches")
         }
         parts.append(
             self.maxFailures == .number(0)
-                ? "halts at the first failure" : "halts when more than \(text(self.maxFailures)) failed"
+                ? "stops at the first failure" : "stops when more than \(text(self.maxFailures)) have failed"
         )
         return parts.joined(separator: ", ")
     }
@@ -574,7 +574,7 @@ extension Approver: Codable {
         guard let approver = Approver(text: text) else {
             throw DecodingError.dataCorruptedError(
                 in: container,
-                debugDescription: "'\(text)' is no role and no person"
+                debugDescription: "'\(text)' is neither a role nor a person"
             )
         }
         self = approver

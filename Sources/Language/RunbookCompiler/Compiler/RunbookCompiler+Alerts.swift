@@ -78,10 +78,11 @@ extension Diagnostic {
         Self(
             code: Code(128),
             severity: .error,
-            message: "there is no time zone '\(name)'",
+            message: "unknown time zone '\(name)'",
             span: span,
             help:
-                "name it as the system does, such as Europe/Berlin; 'ls /usr/share/zoneinfo' shows them (Debian has them in 'tzdata')"
+                "use an IANA name such as Europe/Berlin; 'ls /usr/share/zoneinfo' lists them (Debian package "
+                + "'tzdata')"
         )
     }
 
@@ -89,12 +90,12 @@ extension Diagnostic {
         Self(
             code: Code(247),
             severity: .error,
-            message: "there is no parameter '\(name)' that a trigger could give",
+            message: "there is no parameter '\(name)' that a trigger can set",
             span: span,
             help: DidYouMean.help(for: name, among: known)
                 ?? (known.isEmpty
-                    ? "the runbook has none: parameters: { \(name): { type: string } }"
-                    : "parameters here: \(known.joined(separator: ", ")); a secret is none of them")
+                    ? "declare it: parameters: { \(name): { type: string } }"
+                    : "available parameters: \(known.joined(separator: ", ")); a trigger cannot set a secret")
         )
     }
 }

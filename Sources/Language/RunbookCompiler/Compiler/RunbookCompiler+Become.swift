@@ -15,7 +15,7 @@ extension RunbookCompiler {
             return BecomeChoice.none
         case .user(let user, let receipts):
             guard !isLocal else {
-                let help = "let the command itself change the user, or leave 'become' out"
+                let help = "change the user in the command itself, or remove 'become'"
                 self.report(.keyWithoutEffect("become", verb: "local", at: become.span, help: help))
                 return nil
             }
@@ -49,9 +49,9 @@ extension Diagnostic {
         Self(
             code: Code(531),
             severity: .error,
-            message: "'\(user)' cannot be become, or its folder of receipts is no absolute path",
+            message: "'\(user)' is not a valid user for 'become', or its 'receipts' is not an absolute path",
             span: span,
-            help: "write a user's name: become: kafka, or become: { user: kafka, receipts: /var/lib/kafka/receipts }"
+            help: "write become: kafka, or become: { user: kafka, receipts: /var/lib/kafka/receipts }"
         )
     }
 }

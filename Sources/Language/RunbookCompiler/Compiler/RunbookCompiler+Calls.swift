@@ -152,7 +152,7 @@ extension Diagnostic {
     static func noSecret(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             257,
-            "the secret '\(name)' is given something that everyone can read",
+            "the secret parameter '\(name)' is given a value that is not secret",
             at: span,
             help: "give it a secret parameter of this runbook: '\(name): parameters.NAME'"
         )
@@ -173,14 +173,14 @@ extension Diagnostic {
             241,
             "there is no runbook '\(name)'",
             at: span,
-            help: "it is looked for in '\(path)'; write a name, or a path from this file's folder"
+            help: "expected it at '\(path)'; write a name, or a path relative to this file"
         )
     }
 
     static func recursiveCall(_ name: String, at span: SourceSpan, path: [String]) -> Self {
         self.error(
             242,
-            "the call of '\(name)' comes back to itself",
+            "the call of '\(name)' is recursive",
             at: span,
             help: "\(path.joined(separator: " calls ")); a runbook cannot call itself: use 'next' with 'max_visits'"
         )
@@ -189,14 +189,14 @@ extension Diagnostic {
     static func tooDeepCall(_ name: String, at span: SourceSpan, limit: Int) -> Self {
         self.error(
             243,
-            "the call of '\(name)' is too deep",
+            "the call of '\(name)' is nested too deeply",
             at: span,
-            help: "at most \(limit) runbooks may stand inside each other, this one included"
+            help: "at most \(limit) runbooks can be nested, including this one"
         )
     }
 
     static func unknownArgument(_ name: String, of runbook: String, at span: SourceSpan, known: [String]) -> Self {
-        let all = known.isEmpty ? "it has none" : "it has \(known.joined(separator: ", "))"
+        let all = known.isEmpty ? "it has no parameters" : "available: \(known.joined(separator: ", "))"
         return self.error(
             244,
             "runbook '\(runbook)' has no parameter '\(name)'",
@@ -216,7 +216,7 @@ extension Diagnostic {
             245,
             "runbook '\(runbook)' needs the parameter '\(name)'",
             at: span,
-            help: "give it under 'with:'; it is \(kind.example)"
+            help: "add it under 'with:'; expected \(kind.example)"
         )
     }
 
@@ -228,9 +228,9 @@ extension Diagnostic {
     ) -> Self {
         self.error(
             246,
-            "the parameter '\(name)' is given \(type)",
+            "the parameter '\(name)' cannot take \(type)",
             at: span,
-            help: "it is \(wanted.example); a text in an expression has quotes of its own: \"'text'\""
+            help: "expected \(wanted.example); a string in an expression needs its own quotes: \"'text'\""
         )
     }
 }

@@ -43,7 +43,7 @@ extension RunbookCompiler {
             implied = run.targets == nil ? nil : Self.undone
         case .request, .call, .invalid: break
         case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .set, .pause, .finish:
-            let help = "only what acts can be undone: 'run', 'request' and 'call'"
+            let help = "only 'run', 'request' and 'call' can be undone"
             self.report(.keyWithoutEffect("undo", verb: step.verb.word, at: key, help: help))
             return nil
         }
@@ -77,7 +77,7 @@ extension Diagnostic {
         Self(
             code: Code(240),
             severity: .error,
-            message: "\(number) branches must succeed and there are only \(have)",
+            message: "\(number) branches must succeed, but there are only \(have)",
             span: span,
             help: "write 'join: all', or a number up to \(have)"
         )

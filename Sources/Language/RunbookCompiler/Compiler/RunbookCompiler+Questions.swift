@@ -77,7 +77,7 @@ extension Diagnostic {
         Self(
             code: Code(261),
             severity: .error,
-            message: "'\(address)' is no host with a port",
+            message: "'\(address)' is not a host and port",
             span: span,
             help: "write kafka1.example:9093, or [2001:db8::1]:9093"
         )
@@ -88,9 +88,9 @@ extension Diagnostic {
             code: Code(134),
             severity: .error,
             message: areTwice
-                ? "one pod is asked about, or all with certain labels, not both" : "which pods are meant?",
+                ? "'pod' and 'selector' cannot be used together" : "the probe needs 'pod' or 'selector'",
             span: span,
-            help: "write pod: kafka-0 for one, or selector: app=kafka for all that have the label"
+            help: "write pod: kafka-0 for one pod, or selector: app=kafka for all pods with that label"
         )
     }
 
@@ -98,9 +98,9 @@ extension Diagnostic {
         Self(
             code: Code(135),
             severity: .error,
-            message: "Kubernetes has nothing that is called '\(name)'",
+            message: "'\(name)' is not a valid Kubernetes name",
             span: span,
-            help: "names there have small letters, digits, '-' and '.', such as kafka-0"
+            help: "use lowercase letters, digits, '-' and '.', such as kafka-0"
         )
     }
 
@@ -108,9 +108,9 @@ extension Diagnostic {
         Self(
             code: Code(262),
             severity: .error,
-            message: "'\(name)' names no MBean",
+            message: "'\(name)' is not a valid MBean name",
             span: span,
-            help: "a name has a domain, a colon and properties: java.lang:type=Memory"
+            help: "write a domain, a colon and properties: java.lang:type=Memory"
         )
     }
 }

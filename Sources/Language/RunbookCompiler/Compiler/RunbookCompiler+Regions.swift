@@ -240,7 +240,7 @@ extension RunbookCompiler {
             self.report(.keyWithoutEffect("require", verb: verb, at: require.span, help: "use 'when' to skip the step"))
         }
         if let retry = step.retry, !isRun {
-            let help = "only 'run' and 'request' are repeated; 'wait' looks again by itself"
+            let help = "only 'run' and 'request' can be retried; 'wait' repeats its probe automatically"
             self.report(.keyWithoutEffect("retry", verb: verb, at: retry.span, help: help))
         }
         if let verify = step.verify, !isRun {
@@ -252,14 +252,16 @@ extension RunbookCompiler {
             let isGate = if case .approve = step.verb { true } else { false }
             let help =
                 isGate
-                ? "write 'timeout' inside 'approve', beside 'on_timeout'" : "'deadline' bounds a step as a whole"
+                ? "write 'timeout' inside 'approve', beside 'on_timeout'" : "use 'deadline' to limit the whole step"
             self.report(.keyWithoutEffect("timeout", verb: verb, at: timeout, help: help))
         }
         if case .finish = step.verb, let next = step.next {
             self.report(.keyWithoutEffect("next", verb: verb, at: next.span, help: "'finish' ends the run"))
         }
         if case .choose = step.verb, let next = step.next {
-            self.report(.keyWithoutEffect("next", verb: verb, at: next.span, help: "its branches say where it leads"))
+            self.report(
+                .keyWithoutEffect("next", verb: verb, at: next.span, help: "each branch sets its own next step")
+            )
         }
     }
 }

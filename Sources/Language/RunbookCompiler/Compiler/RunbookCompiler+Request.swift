@@ -111,26 +111,26 @@ extension Diagnostic {
     }
 
     static func badAddress(at span: SourceSpan) -> Self {
-        self.error(250, "this is no address of HTTP", at: span, help: "it begins with 'http://' or 'https://'")
+        self.error(250, "this is not an HTTP URL", at: span, help: "begin it with 'http://' or 'https://'")
     }
 
     static func badHeaderName(_ name: String, at span: SourceSpan) -> Self {
-        self.error(251, "'\(name)' cannot name a header", at: span, help: "use letters, digits and '-'")
+        self.error(251, "'\(name)' is not a valid header name", at: span, help: "use letters, digits and '-'")
     }
 
     static func guardedRequest(at span: SourceSpan) -> Self {
         self.error(
             252,
-            "a request leaves no receipt",
+            "a request cannot use receipts",
             at: span,
-            help: "write 'idempotency_key: true' if the other side knows such keys, else 'never' or 'safe'"
+            help: "write 'idempotency_key: true' if the server supports it; otherwise use 'never' or 'safe'"
         )
     }
 
     static func repeatBesideKey(at span: SourceSpan, key: SourceSpan?) -> Self {
         self.error(
             253,
-            "the idempotency key says already how it may be repeated",
+            "'repeat' cannot be combined with an idempotency key",
             at: span,
             notes: [Note(message: "the key is here", span: key)],
             help: "take one of them out"
@@ -140,7 +140,7 @@ extension Diagnostic {
     static func verifyWithoutTargets(at span: SourceSpan) -> Self {
         self.error(
             254,
-            "a request has no targets that could be looked at",
+            "a request has no targets to probe",
             at: span,
             help: "verify it with 'http: { url: … }'"
         )

@@ -70,12 +70,12 @@ extension Diagnostic {
             code: Code(255),
             severity: .error,
             message: isSent
-                ? "the secret '\(name)' is put in as it is when this is sent, and nothing can be done to it"
-                : "the secret '\(name)' would be shown, kept or decided upon here",
+                ? "the secret '\(name)' cannot be used in a larger expression, because it is inserted only when the command is sent"
+                : "the secret '\(name)' cannot be used here, because it could be shown or stored",
             span: span,
             help: isSent
-                ? "write '${{ parameters.\(name) }}' alone, and keep the text in the secret as it is to be sent, such as 'user:password' in base64"
-                : "'${{ parameters.\(name) }}' may stand in \(places)"
+                ? "write only '${{ parameters.\(name) }}', and store the secret in its final form, such as 'user:password' in base64"
+                : "'${{ parameters.\(name) }}' is allowed only in \(places)"
         )
     }
 
@@ -83,9 +83,9 @@ extension Diagnostic {
         Self(
             code: Code(255),
             severity: .error,
-            message: "there are secrets among all the parameters",
+            message: "'parameters' cannot be used as a whole, because it contains secrets",
             span: span,
-            help: "name the parameter that is meant: 'parameters.NAME'"
+            help: "select one parameter: 'parameters.NAME'"
         )
     }
 
@@ -93,9 +93,9 @@ extension Diagnostic {
         Self(
             code: Code(256),
             severity: .error,
-            message: "the secret '\(name)' has a default, which everyone can read",
+            message: "the secret '\(name)' cannot have a default, because anyone can read the runbook",
             span: span,
-            help: "take it out; '--param-file \(name)=PATH' or '--param '\(name)=${VARIABLE}'' says where it is found"
+            help: "remove it, and pass the secret with '--param-file \(name)=PATH' or '--param '\(name)=${VARIABLE}''"
         )
     }
 }

@@ -249,7 +249,7 @@ extension RunbookCompiler {
         switch syntax.command {
         case nil, .script, .command: break
         case .service:
-            let help = "the inventory says how a service is commanded"
+            let help = "a service's commands are defined in the configuration"
             self.report(.keyWithoutEffect("env", verb: "service", at: first.name.span, help: help))
         }
     }

@@ -196,7 +196,7 @@ extension Diagnostic {
             severity: .warning,
             message: "'\(field)' is never '\(word)'",
             span: span,
-            help: "it is one of \(known.map { "'\($0)'" }.joined(separator: ", "))",
+            help: "its possible values are \(known.map { "'\($0)'" }.joined(separator: ", "))",
             slip: slip
         )
     }
@@ -204,16 +204,16 @@ extension Diagnostic {
     static func hiddenValue(_ name: String, at span: SourceSpan) -> Self {
         .advice(
             Code(467),
-            "this '\(name)' is another than the one outside, which stays as it is",
+            "this '\(name)' shadows the outer variable, which keeps its value",
             at: span,
-            help: "give it a name of its own; from outside a loop is read by steps.ID.items"
+            help: "rename it; outside a loop, read the loop's values with steps.ID.items"
         )
     }
 
     static func notInterpolated(_ expression: String, at span: SourceSpan) -> Self {
         .advice(
             Code(452),
-            "this goes out as it stands, not as the value of '\(expression)'",
+            "this is sent as literal text, not as the value of '\(expression)'",
             at: span,
             help: "write ${{ \(expression) }}"
         )

@@ -46,9 +46,9 @@ extension Diagnostic {
         Self(
             code: code,
             severity: .warning,
-            message: "no expression reads the \(what) '\(name.value)'",
+            message: "the \(what) '\(name.value)' is never used",
             span: name.span,
-            help: "read it as '\(what)s.\(name.value)', or take it out"
+            help: "use it as '\(what)s.\(name.value)', or remove it"
         )
     }
 }

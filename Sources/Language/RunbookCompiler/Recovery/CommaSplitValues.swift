@@ -87,9 +87,9 @@ extension Diagnostic {
         Self(
             code: Code(25),
             severity: .error,
-            message: "a value with a ',' in it must be quoted here",
+            message: "a value that contains ',' must be quoted here",
             span: span,
-            help: "put all of it in quotes; inside '{ }' and '[ ]' a comma ends a value"
+            help: "put the whole value in quotes; inside '{ }' and '[ ]' a comma ends a value"
         )
     }
 }

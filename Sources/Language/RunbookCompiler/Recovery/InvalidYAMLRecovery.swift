@@ -108,7 +108,7 @@ struct InvalidYAMLRecovery {
     func isCertain(_ diagnostic: Diagnostic) -> Bool {
         switch diagnostic.code.number {
         // A list may have lost all it had.
-        case 101: !diagnostic.message.hasSuffix("this is nothing")
+        case 101: !diagnostic.message.hasSuffix("this is empty")
         case 103: !self.lacksSection || !diagnostic.message.hasPrefix("the runbook needs ")
         case 201, 202, 208, 303: !self.mayName(0, diagnostic)
         case 304: !self.mayName(1, diagnostic)

@@ -27,10 +27,11 @@ enum ArgumentListRules {
             return [
                 .advice(
                     Diagnostic.Code(407),
-                    "'\(first.text)' is taken for the name of one program",
+                    "'\(first.text)' is treated as the name of a single program",
                     at: first.span,
                     help: split.contains(where: self.isOperator)
-                        ? "write it as a 'script:'" : "write each word for itself: [\(split.joined(separator: ", "))]"
+                        ? "write it as a 'script:'"
+                        : "write each argument separately: [\(split.joined(separator: ", "))]"
                 )
             ]
         }
@@ -38,9 +39,9 @@ enum ArgumentListRules {
             return [
                 .advice(
                     Diagnostic.Code(407),
-                    "'\(first.text)' gets '\(variable.text)' as it stands, because no shell puts a value in its place",
+                    "'\(first.text)' receives '\(variable.text)' literally, because no shell expands variables here",
                     at: variable.span,
-                    help: "write ${{ … }} for a value of the runbook, or the whole as a 'script:'"
+                    help: "write ${{ … }} for a runbook value, or use 'script:'"
                 )
             ]
         }
@@ -50,9 +51,9 @@ enum ArgumentListRules {
             return [
                 .advice(
                     Diagnostic.Code(407),
-                    "'\(first.text)' gets '\(pattern.text)' as it stands, because no shell looks for such files",
+                    "'\(first.text)' receives '\(pattern.text)' literally, because no shell expands wildcards here",
                     at: pattern.span,
-                    help: "write the whole as a 'script:', or name the files"
+                    help: "use 'script:', or list the files"
                 )
             ]
         }
@@ -64,9 +65,10 @@ enum ArgumentListRules {
         return [
             .advice(
                 Diagnostic.Code(407),
-                "'\(first.text)' gets '\(words[index].text)' as a word, because no shell reads the command",
+                "'\(first.text)' receives '\(words[index].text)' as an argument, because no shell interprets "
+                    + "the command",
                 at: words[index].span,
-                help: "write the whole as a 'script:', or as [sh, -c, \"…\"]"
+                help: "use 'script:', or write [sh, -c, \"…\"]"
             )
         ]
     }

@@ -38,7 +38,8 @@ enum CommandRules {
             return [
                 .advice(
                     Code(402),
-                    "'\(known.name)' \(known.effect.clause), and the step says '\(declared.value.rawValue)'",
+                    "'\(known.name)' \(known.effect.clause), but the step declares the effect "
+                        + "'\(declared.value.rawValue)'",
                     at: declared.span,
                     notes: [Diagnostic.Note(message: "the command is here", span: command.span)],
                     help: "write effect: \(known.effect.rawValue)"
@@ -58,7 +59,8 @@ enum CommandRules {
         return [
             .advice(
                 Code(402),
-                "'\(needed.name)' \(needed.effect.clause), and the step says '\(declared.value.rawValue)'",
+                "'\(needed.name)' \(needed.effect.clause), but the step declares the effect "
+                    + "'\(declared.value.rawValue)'",
                 at: declared.span,
                 notes: request.url.map { [Diagnostic.Note(message: "the request is here", span: $0.span)] } ?? [],
                 help: "write effect: \(needed.effect.rawValue)"
@@ -97,10 +99,10 @@ enum CommandRules {
                 return [
                     .advice(
                         Code(403),
-                        "'\(program)' with SIGKILL gives the process no time to write what it holds",
+                        "'\(program)' with SIGKILL gives the process no time to flush its data",
                         at: command.span,
                         help:
-                            "send SIGTERM first, and wait minutes rather than seconds; a broker then shuts down in order"
+                            "send SIGTERM first and wait several minutes, so that a broker can shut down cleanly"
                     )
                 ]
             }
@@ -117,18 +119,18 @@ enum CommandRules {
 
     /// Settings that trade data for availability, or silence a safeguard.
     private static let surrenders: [(mark: StaticString, meaning: String)] = [
-        ("unclean.leader.election.enable=true", "lets a replica lead that lacks records, and they are lost"),
-        ("--election-type unclean", "lets a replica lead that lacks records, and they are lost"),
-        ("--election-type=unclean", "lets a replica lead that lacks records, and they are lost"),
-        ("--election-type UNCLEAN", "lets a replica lead that lacks records, and they are lost"),
-        ("--election-type=UNCLEAN", "lets a replica lead that lacks records, and they are lost"),
+        ("unclean.leader.election.enable=true", "lets an out-of-sync replica become the leader, which loses records"),
+        ("--election-type unclean", "lets an out-of-sync replica become the leader, which loses records"),
+        ("--election-type=unclean", "lets an out-of-sync replica become the leader, which loses records"),
+        ("--election-type UNCLEAN", "lets an out-of-sync replica become the leader, which loses records"),
+        ("--election-type=UNCLEAN", "lets an out-of-sync replica become the leader, which loses records"),
         ("snapshot.trust.empty=true", "lets a ZooKeeper member start without its snapshot"),
-        ("--ignore-formatted", "formats a folder that may hold data"),
+        ("--ignore-formatted", "formats a directory that may contain data"),
         ("-XX:OnOutOfMemoryError=kill -9", "kills a process that may still be writing"),
-        ("--force --grace-period=0", "deletes a pod without knowing whether it has ended"),
-        ("--grace-period=0 --force", "deletes a pod without knowing whether it has ended"),
-        ("zookeeper.skipACL=yes", "opens every znode to everybody"),
-        ("forceSync=no", "acknowledges what is not yet on disk"),
+        ("--force --grace-period=0", "deletes a pod without waiting for it to stop"),
+        ("--grace-period=0 --force", "deletes a pod without waiting for it to stop"),
+        ("zookeeper.skipACL=yes", "disables access control for every znode"),
+        ("forceSync=no", "acknowledges writes before they are on disk"),
     ]
 
     static let marks = surrenders.map(\.mark) + [areYouOkayWord]
@@ -145,7 +147,7 @@ enum CommandRules {
                         Code(404),
                         "'\(found.mark)' \(found.meaning)",
                         at: command.span,
-                        help: "take it out, or ask people first and say why here"
+                        help: "remove it, or require an approval first and allow this warning with a reason"
                     )
                 ]
             }
@@ -169,9 +171,9 @@ enum CommandRules {
             return [
                 .advice(
                     Code(406),
-                    "'\(program)' has no '--zookeeper' since Kafka 3.0, and fails when it is needed",
+                    "'\(program)' does not support '--zookeeper' since Kafka 3.0, so this command fails",
                     at: command.span,
-                    help: "write --bootstrap-server with a broker that is known to serve"
+                    help: "use --bootstrap-server with a broker that is known to be serving"
                 )
             ]
         }
@@ -193,10 +195,11 @@ enum CommandRules {
             return [
                 .advice(
                     Code(427),
-                    "'\(act.step.name.value)' moves partitions as fast as it can, whatever the brokers have to do besides",
+                    "'\(act.step.name.value)' reassigns partitions without a throttle, which can overload "
+                        + "the brokers",
                     at: command.span,
                     help:
-                        "add --throttle with bytes per second, and run --verify afterwards, which takes the throttle away"
+                        "add --throttle with bytes per second, and run --verify afterwards to remove the throttle"
                 )
             ]
         }
@@ -235,9 +238,9 @@ enum CommandRules {
     private static func onlyRuns(at span: SourceSpan) -> Diagnostic {
         .advice(
             Code(430),
-            "'ruok' only says that the process runs; a member without a quorum answers 'imok' too",
+            "'ruok' only shows that the process is running; a member without a quorum also answers 'imok'",
             at: span,
-            help: "probe with zookeeper: { ask: [srvr] } and look at 'serving'"
+            help: "probe with zookeeper: { ask: [srvr] } and check 'serving'"
         )
     }
 
@@ -254,7 +257,7 @@ enum CommandRules {
                         Diagnostic(
                             code: Code(405),
                             severity: .error,
-                            message: "a probe only looks, and '\(known.name)' \(known.effect.clause)",
+                            message: "a probe must be read-only, but '\(known.name)' \(known.effect.clause)",
                             span: command.span,
                             help: "make it a 'run' step with effect: \(known.effect.rawValue)"
                         )
@@ -332,7 +335,7 @@ extension EffectClass {
         case .wipes: "destroys data"
         case .movesData: "moves data"
         case .promotes: "promotes a cluster"
-        case .fences: "fences something off"
+        case .fences: "fences something"
         case .changes: "changes something"
         }
     }

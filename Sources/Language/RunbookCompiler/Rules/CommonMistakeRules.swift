@@ -44,9 +44,10 @@ enum CommonMistakeRules {
         return [
             .advice(
                 Code(434),
-                "'\(act.step.name.value)' acts on the brokers that report missing replicas, and those are the healthy ones",
+                "'\(act.step.name.value)' acts on the brokers that report under-replicated partitions, but "
+                    + "those are the healthy ones",
                 at: place.span,
-                help: "choose the broker that does not answer: results.filter(r, !r.answered)"
+                help: "select the broker that does not respond: results.filter(r, !r.answered)"
             )
         ]
     }
@@ -73,10 +74,11 @@ enum CommonMistakeRules {
         return restarts.filter { unseen?.contains($0.index) ?? !isKept }.map { act in
             .advice(
                 Code(436),
-                "'\(act.step.name.value)' restarts before anything was kept of what went wrong",
+                "'\(act.step.name.value)' restarts a service before any diagnostics are saved",
                 at: act.step.name.span,
                 help:
-                    "probe before it, or collect logs and a thread dump with a 'run' of effect: reads and a short timeout"
+                    "add a probe before it, or collect logs and a thread dump in a 'run' step with effect: "
+                    + "reads and a short timeout"
             )
         }
     }
@@ -88,11 +90,11 @@ enum CommonMistakeRules {
         ("--throttle", ["--verify", "--delete-config"], "the throttle"),
         ("replication.throttled.rate=", ["--delete-config"], "the throttle"),
         ("pause_sampling", ["resume_sampling"], "the pause of Cruise Control's sampling"),
-        ("disable_self_healing_for", ["enable_self_healing_for"], "the stop of Cruise Control's self-healing"),
+        ("disable_self_healing_for", ["enable_self_healing_for"], "the suspension of Cruise Control's self-healing"),
         ("pause-reconciliation=true", ["pause-reconciliation-", "pause-reconciliation=false"], "the operator's pause"),
         ("kubectl cordon", ["kubectl uncordon"], "the cordon"),
         ("amtool silence add", ["amtool silence expire"], "the silence"),
-        ("snapshot.trust.empty=true", ["snapshot.trust.empty=false", "sed -i"], "the trust in an empty snapshot"),
+        ("snapshot.trust.empty=true", ["snapshot.trust.empty=false", "sed -i"], "the option snapshot.trust.empty"),
     ]
 
     static let marks = pairs.map(\.begins)
@@ -120,9 +122,9 @@ enum CommonMistakeRules {
             found.append(
                 .advice(
                     Code(428),
-                    "\(pair.what) that '\(act.step.name.value)' sets stays when the run ends half way",
+                    "\(pair.what) set by '\(act.step.name.value)' stays in place if the run ends early",
                     at: act.step.name.span,
-                    help: "take it away in 'finally:', which is walked on every exit: \(pair.ends[0])"
+                    help: "remove it in 'finally:', which runs however the run ends: \(pair.ends[0])"
                 )
             )
         }
@@ -137,9 +139,9 @@ enum CommonMistakeRules {
             return [
                 .advice(
                     Code(450),
-                    "'on_failure' undoes what was done, and no step says how",
+                    "'on_failure' has 'undo: true', but no step has an 'undo'",
                     at: place,
-                    help: "give the steps that change something an 'undo', or take 'undo: true' out"
+                    help: "add an 'undo' to the steps that change something, or remove 'undo: true'"
                 )
             ]
         }
@@ -151,9 +153,9 @@ enum CommonMistakeRules {
             return [
                 .advice(
                     Code(450),
-                    "what '\(step.name.value)' does is never undone: it is done after the undoing",
+                    "the 'undo' of '\(step.name.value)' never runs, because the step runs after the rollback",
                     at: key,
-                    help: "take the 'undo' out, or move the step to the main steps"
+                    help: "remove the 'undo', or move the step to the main steps"
                 )
             ]
         }
@@ -165,10 +167,11 @@ enum CommonMistakeRules {
         return [
             .advice(
                 Code(450),
-                "nothing is ever undone here: 'on_failure' does not say so",
+                "this 'undo' never runs, because 'on_failure' does not have 'undo: true'",
                 at: key,
                 help:
-                    "write on_failure: { undo: true, steps: […] }; a runbook that is only called may leave it to its callers"
+                    "write on_failure: { undo: true, steps: […] }; a runbook that is only called by others "
+                    + "can leave this to them"
             )
         ]
     }
@@ -191,9 +194,10 @@ enum CommonMistakeRules {
         return [
             .advice(
                 Code(446),
-                "this acts by itself while half of the cluster seems down, which may be our own network",
+                "the runbook acts automatically while half of the cluster seems down, although Selfheal's "
+                    + "own network may be the cause",
                 at: autonomy.span,
-                help: "write autonomy: approve; a person has a second place to look from"
+                help: "write autonomy: approve, so that an operator confirms the outage first"
             )
         ]
     }

@@ -57,9 +57,9 @@ enum DataRules {
             guard isSaved else {
                 return .advice(
                     Code(420),
-                    "'\(act.step.name.value)' destroys data of which no copy was made before, on some way to it",
+                    "'\(act.step.name.value)' destroys data, and can be reached without a backup",
                     at: act.step.name.span,
-                    help: "copy it in a step before, or move it aside instead of deleting it"
+                    help: "back up the data in an earlier step, or move it aside instead of deleting it"
                 )
             }
             guard let copy = copies.first, !isChecked else {
@@ -67,7 +67,8 @@ enum DataRules {
             }
             return .advice(
                 Code(421),
-                "the copy that '\(copy.step.name.value)' makes is never read back, and '\(act.step.name.value)' relies on it",
+                "'\(act.step.name.value)' relies on the backup from '\(copy.step.name.value)', which is "
+                    + "never verified",
                 at: copy.step.name.span,
                 notes: [Diagnostic.Note(message: "the data is destroyed here", span: act.step.name.span)],
                 help: "list it and compare a checksum in the script, or add 'verify'"
@@ -165,12 +166,16 @@ enum DataRules {
                 found.append(
                     .advice(
                         Code(422),
-                        "'\(act.step.name.value)' rests on what '\(read.name)' saw before people were asked",
+                        "'\(act.step.name.value)' relies on results of '\(read.name)' from before the "
+                            + "approval, which may be stale",
                         at: read.span,
                         notes: [
-                            Diagnostic.Note(message: "the answer may take long", span: region.steps[index].name.span)
+                            Diagnostic.Note(
+                                message: "this approval may take a long time",
+                                span: region.steps[index].name.span
+                            )
                         ],
-                        help: "probe again behind the gate, or add 'require' with a condition on fresh facts"
+                        help: "probe again after the approval, or add a 'require' condition, which uses fresh facts"
                     )
                 )
             }
@@ -264,9 +269,9 @@ enum DataRules {
             }
             return .advice(
                 Code(423),
-                "'\(act.step.name.value)' promotes a cluster, and the old one need not be fenced off by then",
+                "'\(act.step.name.value)' promotes a cluster, but the old primary may not be fenced yet",
                 at: act.step.name.span,
-                help: "fence the old primary in a step before (effect: fences), and prove it with 'verify'"
+                help: "fence the old primary in an earlier step (effect: fences), and check it with 'verify'"
             )
         }
     }
@@ -284,9 +289,9 @@ enum DataRules {
             }
             return .advice(
                 Code(424),
-                "nothing proves that '\(act.step.name.value)' fenced anything off",
+                "the fence of '\(act.step.name.value)' is never verified",
                 at: act.step.name.span,
-                help: "add 'verify' with a probe that tries a write and is refused"
+                help: "add 'verify' with a probe that checks that a write is refused"
             )
         }
     }

@@ -43,9 +43,9 @@ struct EvidenceRules {
             }
             return .advice(
                 Code(438),
-                "nobody reads what '\(step.name.value)' sees, and it succeeds whatever that is",
+                "the results of '\(step.name.value)' are never used, and a probe succeeds whatever it finds",
                 at: step.name.span,
-                help: "decide by steps.\(step.name.value).results in a 'choose', or make it a 'wait' with 'until'"
+                help: "use steps.\(step.name.value).results in a 'choose', or make it a 'wait' with 'until'"
             )
         }
     }
@@ -64,10 +64,10 @@ struct EvidenceRules {
                 }
                 return .advice(
                     Code(463),
-                    "'\(late)' has not run when '\(step.name.value)' asks for it, and what it would have seen is unknown",
+                    "'\(step.name.value)' reads the results of '\(late)', which has not run yet",
                     at: condition.span,
                     help: late == step.name.value
-                        ? "name a step that stands before it" : "put '\(late)' before '\(step.name.value)'"
+                        ? "refer to an earlier step" : "put '\(late)' before '\(step.name.value)'"
                 )
             }
         }
@@ -84,7 +84,7 @@ struct EvidenceRules {
         return [
             .advice(
                 Code(431),
-                "'\(step.name.value)' takes an open port for a member that serves",
+                "'\(step.name.value)' treats an open port as proof that a member is serving",
                 at: step.verbSpan,
                 help: "wait with zookeeper: { ask: [srvr] } and until: result.serving"
             )
@@ -107,7 +107,7 @@ struct EvidenceRules {
         return [
             .advice(
                 Code(432),
-                "'\(act.step.name.value)' \(effect.rawValue) a broker whether or not ZooKeeper has a quorum",
+                "'\(act.step.name.value)' \(effect.rawValue) a broker without checking that ZooKeeper has a quorum",
                 at: act.step.name.span,
                 help: "add require: size(\(ensemble).filter(n, n.serving)) >= quorum(\(ensemble))"
             )

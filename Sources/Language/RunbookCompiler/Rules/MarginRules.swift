@@ -104,7 +104,8 @@ enum MarginRules {
                 if let earlier {
                     found.append(
                         .stopsTooMany(
-                            "'\(stop.act.step.name.value)' stops a member while that of '\(earlier.name.value)' is still down",
+                            "'\(stop.act.step.name.value)' stops a member while the one stopped by "
+                                + "'\(earlier.name.value)' is still down",
                             stop.act,
                             notes: [Diagnostic.Note(message: "the first is stopped here", span: earlier.name.span)]
                         )
@@ -163,11 +164,12 @@ extension Diagnostic {
     fileprivate static func stopsTooMany(_ message: String, _ act: RuleRegion.Action, notes: [Note] = []) -> Self {
         .advice(
             Code(416),
-            "\(message), and a quorum of three bears the loss of one",
+            "\(message), but an ensemble of three tolerates the loss of only one",
             at: act.step.name.span,
             notes: notes,
             help:
-                "start each again and wait until it serves before the next is stopped, or 'require' that more than a quorum serves ('>', not '>=')"
+                "start each member and wait until it is serving before you stop the next, or 'require' that "
+                + "more than a quorum is serving ('>', not '>=')"
         )
     }
 }

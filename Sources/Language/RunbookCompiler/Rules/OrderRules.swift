@@ -49,7 +49,7 @@ struct OrderRules {
                 Code(410),
                 "'\(act.step.name.value)' takes several members down at the same time",
                 at: size.span,
-                help: "write size: 1; a member that is down already and one that we stop can be the quorum together"
+                help: "write size: 1; stopping several members at once can break the quorum"
             )
         ]
     }
@@ -62,9 +62,9 @@ struct OrderRules {
         return [
             .advice(
                 Code(412),
-                "'\(act.step.name.value)' goes on after a node that did not come out well",
+                "'\(act.step.name.value)' continues after a node has failed",
                 at: failures.span,
-                help: "write max_failures: 0, so that the first failure ends it"
+                help: "write max_failures: 0 to stop at the first failure"
             )
         ]
     }
@@ -81,9 +81,9 @@ struct OrderRules {
         return [
             .advice(
                 Code(413),
-                "'\(act.step.name.value)' restarts one after the other without looking whether the last one is back",
+                "'\(act.step.name.value)' restarts the next node without checking that the previous one is back",
                 at: act.step.verbSpan,
-                help: "add 'verify', or restart in a 'for_each' with a 'wait' behind the restart"
+                help: "add 'verify', or restart in a 'for_each' with a 'wait' after the restart"
             )
         ]
     }
@@ -126,7 +126,7 @@ struct OrderRules {
             found.append(
                 .advice(
                     Code(412),
-                    "the loop goes on after a node that did not come out well, and takes down the next",
+                    "the loop takes down the next node after one has failed",
                     at: tolerated.span,
                     help: "write stop_after_failures: 1"
                 )
@@ -200,18 +200,19 @@ extension Diagnostic {
     fileprivate static func neverLooks(after step: StepSyntax) -> Self {
         .advice(
             Code(414),
-            "nothing in the loop looks whether '\(step.name.value)' brought the node back before the next one",
+            "the loop does not check that the node is back after '\(step.name.value)' before it continues "
+                + "with the next",
             at: step.name.span,
-            help: "add a 'wait' behind it, with a timeout, so that a node that stays away ends the loop"
+            help: "add a 'wait' with a timeout after it, so that the loop stops if a node does not come back"
         )
     }
 
     fileprivate static func goesOn(after step: StepSyntax, by route: RouteSyntax) -> Self {
         .advice(
             Code(412),
-            "when '\(step.name.value)' does not succeed the loop goes on, and takes down the next node",
+            "if '\(step.name.value)' does not succeed, the loop continues and takes down the next node",
             at: route.step.span,
-            help: "take the route out, so that the loop ends, or lead it to a 'finish'"
+            help: "remove the route so that the loop stops, or point it to a 'finish'"
         )
     }
 }

@@ -67,7 +67,7 @@ enum ProbeFieldRules {
             }
             return .advice(
                 Diagnostic.Code(465),
-                "'\(selection.field)' is never known, because the probe does not ask for it",
+                "'\(selection.field)' is always unknown, because the probe does not request it",
                 at: expression.span(of: selection.fieldRange),
                 help: "add '\(question)' to the probe's 'ask'"
             )

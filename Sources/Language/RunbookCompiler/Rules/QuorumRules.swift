@@ -52,7 +52,7 @@ enum QuorumRules {
                         notes: [
                             Diagnostic.Note(message: "the other branch does it here", span: first.step.name.span)
                         ],
-                        help: "put one behind the other, in a 'for_each' with a 'wait' between members"
+                        help: "run them one after the other, in a 'for_each' with a 'wait' between members"
                     )
                 )
             }
@@ -73,11 +73,11 @@ enum QuorumRules {
             .advice(
                 Code(417),
                 root.sortedLeaderFirst == nil
-                    ? "the members are restarted in the order of the inventory, and the leader may be the first"
+                    ? "the members are restarted in inventory order, so the leader may go first"
                     : "false is sorted before true, so the leader is restarted first",
                 at: order.span,
                 notes: [Diagnostic.Note(message: "they are restarted here", span: step.name.span)],
-                help: "let the leader be last: \(name).sortBy(n, n.mode == 'leader')"
+                help: "restart the leader last: \(name).sortBy(n, n.mode == 'leader')"
             )
         ]
     }
@@ -105,11 +105,11 @@ enum QuorumRules {
             if let all = act.wholeSelection(members, in: region) {
                 return .advice(
                     Code(425),
-                    "'\(act.step.name.value)' destroys the data of every member, the last copy included",
+                    "'\(act.step.name.value)' destroys the data of every member, including the last copy",
                     at: act.step.name.span,
                     help:
-                        "choose members by what a probe found on their disks: steps.look.results.filter(r, r.data == 'lost'), "
-                        + "never all of '\(all)'"
+                        "select members by the state of their disks, such as steps.look.results.filter(r, "
+                        + "r.data == 'lost'), and never all of '\(all)'"
                 )
             }
             guard !asksForEpoch else {
@@ -117,10 +117,11 @@ enum QuorumRules {
             }
             return .advice(
                 Code(426),
-                "'\(act.step.name.value)' destroys data, and nothing has asked whose is the newest",
+                "'\(act.step.name.value)' destroys data without checking which member has the newest copy",
                 at: act.step.name.span,
                 help:
-                    "probe with zookeeper: { ask: [srvr, disk_epoch] } before, and refuse where its epoch is above the leader's"
+                    "first probe with zookeeper: { ask: [srvr, disk_epoch] }, and stop if the member's epoch "
+                    + "is above the leader's"
             )
         }
     }
@@ -137,9 +138,9 @@ enum QuorumRules {
         return [
             .advice(
                 Code(433),
-                "'\(step.name.value)' takes a quorum that was seen once for one that holds",
+                "'\(step.name.value)' treats the quorum as stable after a single successful probe",
                 at: until.span,
-                help: "add consecutive: 3, so that an election that goes on is not taken for its end"
+                help: "add consecutive: 3, so that the step does not succeed during an election"
             )
         ]
     }

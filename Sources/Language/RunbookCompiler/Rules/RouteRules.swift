@@ -34,7 +34,7 @@ enum RouteRules {
         return [
             .advice(
                 Code(468),
-                "'\(step.name.value)' never times out: when a step inside does, it fails",
+                "'\(step.name.value)' never times out: it fails if a step inside it times out",
                 at: route.key,
                 help: "write 'if_failed', or give '\(step.name.value)' a 'deadline'"
             )
@@ -62,7 +62,7 @@ enum RouteRules {
             }
             return .advice(
                 Code(466),
-                "'\(act.step.name.value)' acts on all of the list, once for each of its elements",
+                "'\(act.step.name.value)' acts on the whole list in every iteration",
                 at: targets.span,
                 help: "write targets: \"[\(name)]\""
             )
@@ -83,10 +83,11 @@ enum RouteRules {
         return [
             .advice(
                 Code(460),
-                "where it cannot be told how things are, '\(step.name.value)' goes on to '\(act.name.value)', which \(effect.clause)",
+                "if a condition is unknown, '\(step.name.value)' continues to '\(act.name.value)', which "
+                    + "\(effect.clause)",
                 at: syntax.ifUnknown?.span ?? step.verbSpan,
-                notes: [Diagnostic.Note(message: "the act is here", span: act.name.span)],
-                help: "let 'if_unknown' lead to a step that looks again, asks people or tells them"
+                notes: [Diagnostic.Note(message: "the command is here", span: act.name.span)],
+                help: "point 'if_unknown' to a step that probes again, requests approval or notifies"
             )
         ]
     }
@@ -112,9 +113,10 @@ enum RouteRules {
         return [
             .advice(
                 Code(461),
-                "'\(step.name.value)' tells of a failure, and the run then ends \(outcome.rawValue) in '\(region.steps[next].name.value)'",
+                "'\(step.name.value)' reports a failure, but the run then ends as \(outcome.rawValue) in "
+                    + "'\(region.steps[next].name.value)'",
                 at: step.name.span,
-                help: "put a 'finish' with outcome: escalated or failed behind it, or lead on with 'next'"
+                help: "add a 'finish' with outcome: escalated or failed after it, or set its 'next'"
             )
         ]
     }
@@ -135,9 +137,9 @@ enum RouteRules {
         return [
             .advice(
                 Code(461),
-                "whether '\(step.name.value)' succeeds or not, '\(hand)' comes next",
+                "'\(hand)' runs next whether '\(step.name.value)' succeeds or fails",
                 at: route.step.span,
-                help: "say where success leads: next: STEP"
+                help: "set the step that follows a success: next: STEP"
             )
         ]
     }

@@ -168,7 +168,7 @@ private struct SuppressionComment {
             position += word.utf8.count + 1
         }
         guard words.first?.text == "allow" else {
-            self.mistake = ParseError(message: "there is only 'allow'")
+            self.mistake = ParseError(message: "the only directive is 'allow'")
             return
         }
         var rest = words.dropFirst()
@@ -180,12 +180,15 @@ private struct SuppressionComment {
             switch code.flatMap({ DiagnosticRegistry.severity(of: $0) }) {
             case .warning: code.map { self.codes.append(($0, range)) }
             case .error:
-                self.mistake = ParseError(message: "'\(name)' is an error, and errors have to be mended", range: range)
+                self.mistake = ParseError(
+                    message: "'\(name)' is an error, and only warnings can be allowed",
+                    range: range
+                )
                 return
             case nil:
                 let known = DiagnosticRegistry.codes(.warning).lazy.map(\.description)
                 let slip = DidYouMean.slip(for: String(name), among: known)
-                self.mistake = ParseError(message: "'\(name)' is no code", range: range, slip: slip)
+                self.mistake = ParseError(message: "'\(name)' is not a diagnostic code", range: range, slip: slip)
                 return
             }
         }
@@ -202,7 +205,7 @@ extension Diagnostic {
         Self(
             code: Code(458),
             severity: .warning,
-            message: "the comment silences nothing: \(mistake.message)",
+            message: "the comment suppresses nothing: \(mistake.message)",
             span: span,
             help: "write # selfheal: allow RB0412 because …",
             slip: mistake.slip
@@ -212,9 +215,9 @@ extension Diagnostic {
     fileprivate static func idleSilence(_ code: Code, at span: SourceSpan) -> Self {
         .advice(
             Code(459),
-            "there is no warning \(code) here that could be silenced",
+            "there is no warning \(code) to suppress here",
             at: span,
-            help: "take the comment out, or put it on the line above the one that the warning points at"
+            help: "remove the comment, or put it directly above the line with the warning"
         )
     }
 }

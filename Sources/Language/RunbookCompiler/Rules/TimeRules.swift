@@ -49,10 +49,10 @@ enum TimeRules {
         return [
             .advice(
                 Code(440),
-                "\(timeout.description)\(given == nil ? ", which holds without a 'timeout'," : "") may be too short to "
-                    + "\(effect == .stops ? "stop" : "restart") a broker in order",
+                "\(timeout.description)\(given == nil ? ", the default timeout," : "") may be too short to "
+                    + "\(effect == .stops ? "stop" : "restart") a broker cleanly",
                 at: given?.span ?? act.step.verbSpan,
-                help: "give it 5m or more: a broker that is killed recovers its logs when it starts, which takes longer"
+                help: "allow 5m or more: a killed broker must recover its logs at the next start, which takes longer"
             )
         ]
     }
@@ -70,9 +70,9 @@ enum TimeRules {
         return [
             .advice(
                 Code(441),
-                "\(attempts.value) restarts in a row do not heal what three did not",
+                "\(attempts.value) restarts in a row are unlikely to fix what three did not",
                 at: attempts.span,
-                help: "write attempts: \(self.mostRestarts) or less, and lead 'if_failed' to a person"
+                help: "write attempts: \(self.mostRestarts) or fewer, and point 'if_failed' to a notification"
             )
         ]
     }
@@ -84,10 +84,10 @@ enum TimeRules {
         return [
             .advice(
                 Code(451),
-                "'\(step.name.value)' would pause for \(pause.value) before it tries again, and may try for \(within.value)",
+                "'\(step.name.value)' waits \(pause.value) before a retry, but may only retry for \(within.value)",
                 at: pause.span,
-                notes: [Diagnostic.Note(message: "its attempts have no more time than this", span: within.span)],
-                help: "make the one shorter or the other longer"
+                notes: [Diagnostic.Note(message: "the time limit for all attempts is here", span: within.span)],
+                help: "shorten the pause, or raise 'within'"
             )
         ]
     }
@@ -95,9 +95,9 @@ enum TimeRules {
     private static func endlessRestart(_ within: Spanned<Milliseconds>) -> Diagnostic {
         .advice(
             Code(441),
-            "restarts go on for \(within.value.description), however many they are",
+            "restarts are retried for \(within.value.description) with no limit on their number",
             at: within.span,
-            help: "add attempts: \(self.mostRestarts) or less, and lead 'if_failed' to a person"
+            help: "add attempts: \(self.mostRestarts) or fewer, and point 'if_failed' to a notification"
         )
     }
 
@@ -116,10 +116,11 @@ enum TimeRules {
         return [
             .advice(
                 Code(462),
-                "'\(step.name.value)' cannot succeed: \(looks.value) looks, one every \(action.every), take longer than its \(timeout.value)",
+                "'\(step.name.value)' cannot succeed: \(looks.value) probes, one every \(action.every), take "
+                    + "longer than its timeout of \(timeout.value)",
                 at: looks.span,
-                notes: [Diagnostic.Note(message: "it may take this long", span: timeout.span)],
-                help: "ask for fewer looks in a row, look more often, or wait longer"
+                notes: [Diagnostic.Note(message: "the timeout is here", span: timeout.span)],
+                help: "lower 'consecutive' or 'every', or raise the timeout"
             )
         ]
     }
@@ -139,11 +140,11 @@ enum TimeRules {
         return [
             .advice(
                 Code(451),
-                "'\(step.name.value)' may take \(timeout.value.description), and \(whose) ends after "
+                "'\(step.name.value)' may take \(timeout.value.description), but the deadline of \(whose) is "
                     + "\(deadline.value.description)",
                 at: timeout.span,
-                notes: [Diagnostic.Note(message: "\(whose) has no more time than this", span: deadline.span)],
-                help: "make the one shorter or the other longer"
+                notes: [Diagnostic.Note(message: "the deadline of \(whose) is here", span: deadline.span)],
+                help: "lower the timeout, or raise the deadline"
             )
         ]
     }
@@ -162,7 +163,8 @@ enum TimeRules {
             let isHalfWay = firstAct < index
             return .advice(
                 Code(442),
-                "when '\(step.name.value)' waits in vain the run just ends, \(isHalfWay ? "half way and " : "")without a word",
+                "if '\(step.name.value)' times out, the run ends \(isHalfWay ? "halfway and " : "")without a "
+                    + "notification",
                 at: step.name.span,
                 help: "add 'if_failed', or 'on_failure' to the runbook"
             )
@@ -177,9 +179,9 @@ enum TimeRules {
                 found.append(
                     .advice(
                         Code(443),
-                        "the trigger fires at the first look: an election or one lost packet is enough",
+                        "the trigger fires after a single probe, so an election or one lost packet can start a run",
                         at: trigger.condition.span,
-                        help: "add for: 30s, or as long as what heals by itself takes"
+                        help: "add for: 30s, or as long as the cluster needs to recover on its own"
                     )
                 )
             }
@@ -187,9 +189,9 @@ enum TimeRules {
                 found.append(
                     .advice(
                         Code(444),
-                        "nothing limits how often the trigger starts this by itself",
+                        "the trigger starts runs automatically without a rate limit",
                         at: trigger.condition.span,
-                        help: "add limit: 2 per 24h; what did not help twice will not help a third time"
+                        help: "add a rate limit, such as limit: 2 per 24h"
                     )
                 )
             }
@@ -207,9 +209,10 @@ enum TimeRules {
         return [
             .advice(
                 Code(445),
-                "a trigger starts this, '\(act.step.name.value)' acts, and no lock keeps two of them apart",
+                "the runbook has a trigger but no lock, so '\(act.step.name.value)' can run at the same time "
+                    + "as another run",
                 at: rules.syntax.name.span,
-                help: "add locks: [cluster] to the head"
+                help: "add locks: [cluster] at the top level"
             )
         ]
     }

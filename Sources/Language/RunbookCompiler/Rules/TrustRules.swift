@@ -53,10 +53,11 @@ enum TrustRules {
             return [
                 .advice(
                     Code(447),
-                    "a broker that is not back after \(timeout.value.description) may be reading its logs, and is restarted",
+                    "a broker that is not back after \(timeout.value.description) is restarted, although it "
+                        + "may be recovering its logs",
                     at: timeout.span,
                     notes: [Diagnostic.Note(message: "it is restarted here", span: again.step.name.span)],
-                    help: "give it 30m or more, and lead the end of that to a person"
+                    help: "allow 30m or more, and notify an operator after the timeout"
                 )
             ]
         }
@@ -83,10 +84,10 @@ enum TrustRules {
         return [
             .advice(
                 Code(448),
-                "'\(loop.step.name.value)' rolls brokers and would not notice that clients are served worse",
+                "'\(loop.step.name.value)' restarts brokers without checking the health of clients",
                 at: loop.step.name.span,
                 notes: [Diagnostic.Note(message: "a broker is restarted here", span: act.step.name.span)],
-                help: "add a 'wait' to the loop that asks a canary or a monitor of the clients, with http or ssh"
+                help: "add a 'wait' to the loop that checks a canary or a client monitor, with http or ssh"
             )
         ]
     }
@@ -120,10 +121,12 @@ enum TrustRules {
             }
             return .advice(
                 Code(437),
-                "when the message of '\(step.name.value)' cannot be delivered, '\(act.step.name.value)' is not done",
+                "if the notification of '\(step.name.value)' cannot be delivered, '\(act.step.name.value)' "
+                    + "does not run",
                 at: route.key,
                 help:
-                    "leave 'if_\(route.outcome.rawValue)' out: a message that is lost is in the journal, and the run goes on"
+                    "remove 'if_\(route.outcome.rawValue)': a failed delivery is recorded in the journal, "
+                    + "and the run continues"
             )
         }
     }
@@ -149,9 +152,10 @@ enum TrustRules {
             return [
                 .advice(
                     Code(429),
-                    "'\(wipe.step.name.value)' destroys data, and nothing has asked whether the others are of the same cluster",
+                    "'\(wipe.step.name.value)' destroys data without checking that the other members belong "
+                        + "to the same cluster",
                     at: wipe.step.name.span,
-                    help: "ask for cluster_id, too, and go on only where it is cluster.id"
+                    help: "add cluster_id to 'ask', and continue only if it equals cluster.id"
                 )
             ]
         }
@@ -170,9 +174,9 @@ enum TrustRules {
         return [
             .advice(
                 Code(449),
-                "this acts without asking anybody, and says nothing that could be proved of it first",
+                "the runbook acts without approval, and has no properties to verify",
                 at: autonomy.span,
-                help: "add 'properties:' and run selfheal verify on them, or write autonomy: approve"
+                help: "add 'properties:' (invariants) and check them with selfheal verify, or write autonomy: approve"
             )
         ]
     }

@@ -154,7 +154,7 @@ extension MappingReader {
             return nil
         }
         guard case .sequence(let elements) = node.kind else {
-            let help = "write [systemctl, restart, kafka]: every element arrives as it is, and no shell reads it"
+            let help = "write [systemctl, restart, kafka]; each element is passed unchanged, without a shell"
             self.sink.report(.wrongShape("'\(key)'", needed: "a list of words", found: node, help: help))
             // It is a command all the same, and what else it lacks is told, too.
             return node.isNull ? nil : self.template(node, key).map { [$0] }

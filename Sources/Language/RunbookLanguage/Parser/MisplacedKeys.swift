@@ -16,8 +16,8 @@ struct MisplacedKeys {
 
         var help: String {
             switch self {
-            case .out(let key): "it stands beside '\(key):', not in it"
-            case .into(let key): "it stands in '\(key):', not beside it"
+            case .out(let key): "it belongs next to '\(key):', not inside it"
+            case .into(let key): "it belongs inside '\(key):', not next to it"
             }
         }
     }

@@ -21,7 +21,7 @@ extension RunbookParser {
         syntax.crashes = reader.int("crashes", in: 0...9)
         syntax.cancels = reader.int("cancels", in: 0...9)
         if let node = reader.take("approvals") {
-            syntax.approvals = self.words(node, "approvals", "one of them at least", reader)
+            syntax.approvals = self.words(node, "approvals", "at least one value", reader)
         }
         for (selection, node) in reader.named("nodes", "a mapping of selections to numbers") ?? [] {
             guard case .int(let number) = node.scalar?.resolved, let count = Int(exactly: number) else {
@@ -35,7 +35,7 @@ extension RunbookParser {
             }
             syntax.nodes.append((selection, Spanned(count, at: node.span)))
         }
-        for (selection, node) in reader.named("begin", "a mapping of selections to how their nodes may be") ?? [] {
+        for (selection, node) in reader.named("begin", "a mapping of selections to initial states") ?? [] {
             let states: [Spanned<NodeInitialState>]? = self.words(node, selection.value, "a list of states", reader)
             if let states {
                 syntax.begin.append((selection, states))

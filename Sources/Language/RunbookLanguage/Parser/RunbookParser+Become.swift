@@ -14,7 +14,7 @@ extension RunbookParser {
     func become(_ node: YAMLNode, _ reader: MappingReader) -> Spanned<BecomeSyntax>? {
         guard node.mapping != nil else {
             if case .bool? = node.scalar?.resolved {
-                let help = "say who runs the command: become: root, or become: none for the user that logs in"
+                let help = "name the user: become: root, or become: none for the login user"
                 self.sink.report(.wrongShape("'become'", needed: "a user", found: node, help: help))
                 return nil
             }
@@ -26,7 +26,7 @@ extension RunbookParser {
             return nil
         }
         defer { reader.finish() }
-        let user = reader.requiredText("user", because: "say who runs the command: user: kafka")
+        let user = reader.requiredText("user", because: "name the user that runs the command: user: kafka")
         _ = reader.word("method", BecomeMethodWord.self)
         let receipts = reader.text("receipts")
         return user.map { Spanned(.user($0.value, receipts: receipts?.value), at: node.span) }

@@ -34,7 +34,9 @@ extension RunbookParser {
         defer { body.finish() }
         switch pair.key.text {
         case "tcp":
-            return self.port(body.requiredText("port", because: "a port's name or number"), body).map { .tcp(port: $0) }
+            return self.port(body.requiredText("port", because: "give a port name or number"), body).map {
+                .tcp(port: $0)
+            }
         case "http":
             return .http(
                 url: body.template("url"),
@@ -51,7 +53,7 @@ extension RunbookParser {
         case "kubernetes": return Self.kubernetes(&body, at: pair.key.span)
         default:
             let become = body.take("become").flatMap { self.become($0, body) }
-            guard let words = body.require("command", because: "the words of a command that only reads") else {
+            guard let words = body.require("command", because: "give a read-only command as a list of words") else {
                 return nil
             }
             if words.sequence?.isEmpty ?? false {

@@ -19,8 +19,8 @@ extension RunbookParser {
     }
 
     static func prometheus(_ body: inout MappingReader) -> ProbeKindSyntax? {
-        let url = body.requiredTemplate("url", because: "the server's address, such as http://prometheus:9090")
-        let query = body.requiredTemplate("query", because: "an expression in PromQL")
+        let url = body.requiredTemplate("url", because: "give the server's address, such as http://prometheus:9090")
+        let query = body.requiredTemplate("query", because: "give a PromQL expression")
         guard let url, let query else {
             return nil
         }
@@ -28,7 +28,7 @@ extension RunbookParser {
     }
 
     static func dns(_ body: inout MappingReader) -> ProbeKindSyntax? {
-        let name = body.requiredTemplate("name", because: "the name whose addresses are asked for")
+        let name = body.requiredTemplate("name", because: "give the name to resolve")
         let type: Spanned<DNSAddressType>? = body.word("type")
         let server = body.template("server")
         return name.map { .dns(DNSProbeSpec(name: $0, type: type?.value ?? .four, server: server)) }
@@ -37,8 +37,11 @@ extension RunbookParser {
     static func jmx(_ body: inout MappingReader, at span: SourceSpan) -> ProbeKindSyntax? {
         let url = body.template("url")
         let port = body.text("port")?.value
-        let mbean = body.requiredTemplate("mbean", because: "the object's name, such as java.lang:type=Memory")
-        let attribute = body.requiredTemplate("attribute", because: "what is read of it, such as HeapMemoryUsage")
+        let mbean = body.requiredTemplate("mbean", because: "give the MBean's name, such as java.lang:type=Memory")
+        let attribute = body.requiredTemplate(
+            "attribute",
+            because: "give the attribute to read, such as HeapMemoryUsage"
+        )
         let path = body.template("path")
         guard let mbean, let attribute else {
             return nil
@@ -49,7 +52,7 @@ extension RunbookParser {
 
 extension RunbookParser {
     static func kubernetes(_ body: inout MappingReader, at span: SourceSpan) -> ProbeKindSyntax? {
-        let namespace = body.requiredTemplate("namespace", because: "the namespace of the pods")
+        let namespace = body.requiredTemplate("namespace", because: "give the namespace of the pods")
         let pod = body.template("pod")
         let selector = body.template("selector")
         return namespace.map {

@@ -38,7 +38,7 @@ extension RunbookParser {
     }
 
     func call(_ reader: inout MappingReader) -> CallSyntax {
-        let help = "name it, or the file it is in: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'"
+        let help = "give its name or file: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'"
         let runbook = reader.requiredText("runbook", because: help)
         let pairs = reader.named("with", "a mapping of the runbook's parameters to expressions") ?? []
         return CallSyntax(runbook: runbook, arguments: self.arguments(pairs, reader))
@@ -62,7 +62,7 @@ extension RunbookParser {
     /// What undoes a step: an act without a name of its own.
     func undo(_ node: YAMLNode, of name: Spanned<String>?) -> StepSyntax? {
         let what = name.map { "the undo of '\($0.value)'" } ?? "'undo'"
-        let help = "say what undoes it: 'undo: { run: { service: kafka, do: start } }'"
+        let help = "give the reverse action: 'undo: { run: { service: kafka, do: start } }'"
         guard var reader = MappingReader(node, what: what, sink: self.sink, help: help) else {
             return nil
         }
@@ -92,7 +92,7 @@ extension RunbookParser {
         let undoes = reader.bool("undo")?.value ?? false
         let steps = reader.take("steps").map { self.steps($0, of: "'on_failure'", under: "steps") }
         if !undoes, steps == nil {
-            _ = reader.require("steps", because: "list what is done when the run fails")
+            _ = reader.require("steps", because: "list the steps to run when the run fails")
         }
         return FailureSyntax(undoes: undoes, undoKey: undoes ? reader.keySpan("undo") : nil, steps: steps)
     }

@@ -107,7 +107,7 @@ extension RunbookParser {
             guard let expected else {
                 return nil
             }
-            let help = "'expect_targets' counts the nodes that 'targets' names: write both, or neither"
+            let help = "'expect_targets' counts the nodes in 'targets'; write both, or neither"
             self.sink.report(.missingKey("targets", in: reader.what, at: expected.span, help: help))
             // A command that runs here needs none.
             return reader.keySpan("local") == nil
@@ -137,7 +137,10 @@ extension RunbookParser {
         defer { reader.finish() }
         let within = reader.duration("within")
         if reader.take("within") == nil {
-            _ = reader.require("attempts", because: "say how often, 'attempts: 3', or for how long, 'within: 10m'")
+            _ = reader.require(
+                "attempts",
+                because: "limit the attempts with 'attempts: 3', or the time with 'within: 10m'"
+            )
         }
         return RetrySyntax(
             span: node.span,
@@ -160,7 +163,7 @@ extension RunbookParser {
             probe: self.requiredProbe(&reader),
             expect: reader.requiredExpression(
                 "expect",
-                because: "say what the probe must show: expect: \"result.open\""
+                because: "add the condition that the probe must meet: expect: \"result.open\""
             ),
             every: reader.interval("every")
         )

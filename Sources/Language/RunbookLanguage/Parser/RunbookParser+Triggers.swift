@@ -82,7 +82,7 @@ extension RunbookParser {
         let kinds = reader.pairs(of: ["condition", "alert", "webhook"])
         let labels = self.textPairs(reader.named("labels", "a mapping of labels to values"), reader)
         let same = reader.texts("same") ?? []
-        _ = reader.require("within", because: "it says how long the runbook waits for it, such as 5m")
+        _ = reader.require("within", because: "add how long to wait for it, such as within: 5m")
         let within = reader.interval("within")
         let kind = kinds.first?.key.text ?? "condition"
         self.refuseLabels(kind, trigger, reader)

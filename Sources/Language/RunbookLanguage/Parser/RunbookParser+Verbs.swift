@@ -66,12 +66,14 @@ extension RunbookParser {
         default: break
         }
         let pause = word == "wait" ? body.spannedText.flatMap { Milliseconds(text: $0.value) } : nil
-        var help = pause.map { "'wait' looks until something is so; write 'pause: \($0)' to let time pass" }
+        var help = pause.map {
+            "'wait' repeats a probe until a condition is true; write 'pause: \($0)' for a fixed delay"
+        }
         if body.scalar?.isNull ?? false {
             // They are known now, and so no mistakes of their own.
             let beside = step.pairs(of: step.unknownKeys.filter { !Self.commonKeys.contains($0) })
             let keys = beside.map { "'\($0.key.text)'" }.joined(separator: ", ")
-            help = beside.isEmpty ? nil : "indent what belongs to it: \(keys)"
+            help = beside.isEmpty ? nil : "indent its keys: \(keys)"
         }
         guard var reader = MappingReader(body, kind: "", name: word, sink: self.sink, help: help ?? Self.examples[word])
         else {
@@ -88,17 +90,21 @@ extension RunbookParser {
         case "notify":
             return .notify(
                 NotifySyntax(
-                    channels: self.requiredTexts("channels", &reader, because: "say who is told: channels: [oncall]"),
+                    channels: self.requiredTexts(
+                        "channels",
+                        &reader,
+                        because: "add the channels to notify: channels: [oncall]"
+                    ),
                     emptyChannels: self.emptyList("channels", &reader),
                     severity: reader.word("severity"),
-                    message: self.requiredTemplate("message", &reader, because: "say what people read")
+                    message: self.requiredTemplate("message", &reader, because: "add the text of the notification")
                 )
             )
         case "parallel": return .parallel(self.parallel(&reader))
         case "for_each": return .forEach(self.forEach(&reader, step: &step))
         case "call": return .call(self.call(&reader))
         default:
-            let text = reader.require("outcome", because: "say how the run ends: outcome: succeeded")
+            let text = reader.require("outcome", because: "add the run's outcome: outcome: succeeded")
                 .flatMap { reader.text($0, "outcome") }
             // A run is cancelled by people, and by no step.
             let outcome: Spanned<RunOutcome>? = text.flatMap { reader.word($0, "outcome", besides: [.cancelled]) }
@@ -134,7 +140,10 @@ extension RunbookParser {
         WaitSyntax(
             targets: self.targets(&reader),
             probe: self.requiredProbe(&reader),
-            until: reader.requiredExpression("until", because: "say what is waited for: until: \"result.serving\""),
+            until: reader.requiredExpression(
+                "until",
+                because: "add the condition to wait for: until: \"result.serving\""
+            ),
             every: reader.interval("every"),
             consecutive: reader.int("consecutive", in: 1...1_000)
         )
@@ -164,7 +173,7 @@ extension RunbookParser {
                 self.sink.report(.noCommand(at: reader.span))
             }
         }
-        run.environment = (reader.named("env", "a mapping of names to texts") ?? []).compactMap { name, value in
+        run.environment = (reader.named("env", "a mapping of names to strings") ?? []).compactMap { name, value in
             reader.template(value, name.value).map { EnvironmentSyntax(name: name, value: $0) }
         }
         run.effect = reader.word("effect")
@@ -195,10 +204,10 @@ extension RunbookParser {
 
     private func approve(_ reader: inout MappingReader) -> ApproveSyntax {
         let before = self.sink.diagnostics.count
-        let from = self.requiredTexts("from", &reader, because: "say who may answer: from: [role:sre]")
+        let from = self.requiredTexts("from", &reader, because: "add the approvers: from: [role:sre]")
         let isComplete = self.sink.diagnostics.count == before
         return ApproveSyntax(
-            message: self.requiredTemplate("message", &reader, because: "say what people decide"),
+            message: self.requiredTemplate("message", &reader, because: "add the question for the approvers"),
             from: from,
             fromSpan: isComplete ? reader.take("from")?.span : nil,
             needed: reader.int("needed", in: 1...100),
@@ -237,7 +246,7 @@ extension RunbookParser {
                 choose.isIncomplete = true
             } else {
                 let when = reader.requiredExpression("when", because: "or 'otherwise: STEP', or 'if_unknown: STEP'")
-                let next = reader.requiredText("next", because: "say which step the branch leads to")
+                let next = reader.requiredText("next", because: "add the step that this branch goes to")
                 choose.branches.append(ChooseSyntax.Branch(when: when, next: next))
             }
             reader.finish()
@@ -259,15 +268,15 @@ extension RunbookParser {
     }
 
     private func forEach(_ reader: inout MappingReader, step: inout MappingReader) -> ForEachSyntax {
-        let name = reader.requiredText("as", because: "name the element: as: node")
+        let name = reader.requiredText("as", because: "name the loop variable: as: node")
         if let name {
             self.checkName(name, what: "variable")
         }
-        let steps = step.require("steps", because: "list what is done for each element, beside 'for_each:'")
+        let steps = step.require("steps", because: "list the steps for each element, next to 'for_each:'")
         let (pause, computedPause) = self.span("pause", &reader)
         return ForEachSyntax(
             name: name,
-            elements: reader.requiredExpression("in", because: "say over which list: in: ensemble"),
+            elements: reader.requiredExpression("in", because: "add the list to iterate over: in: ensemble"),
             serial: reader.count("serial", least: 1),
             pause: pause,
             computedPause: computedPause,

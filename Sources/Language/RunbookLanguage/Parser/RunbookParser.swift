@@ -79,7 +79,7 @@ package struct RunbookParser {
         syntax.locks = reader.elements("locks", "a list of locks")?.compactMap(self.lock) ?? []
         syntax.properties = reader.elements("properties", "a list of properties")?.compactMap(self.property) ?? []
         syntax.assumptions = reader.take("assume").flatMap(self.assumptions)
-        if let steps = reader.require("steps", because: "list what the runbook does under 'steps:'") {
+        if let steps = reader.require("steps", because: "list the runbook's steps under 'steps:'") {
             syntax.steps = self.steps(steps, of: "the runbook", under: "steps")
         }
         syntax.onFailure = reader.take("on_failure").flatMap(self.onFailure)
@@ -100,7 +100,7 @@ package struct RunbookParser {
     private func setting(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
         let kinds = ParameterSyntax.Kind.allCases.filter { $0 != .secret }
         let setting = self.value("setting", name, node, "{ type: duration, default: 2m }", kinds) { reader in
-            reader.requiredText("default", because: "it holds where the configuration has no such setting")
+            reader.requiredText("default", because: "the default applies if the configuration does not set it")
         }
         if let kind = setting.kind, kind.value == .secret {
             self.sink.report(.secretSetting(name.value, at: kind.span))
@@ -123,7 +123,7 @@ package struct RunbookParser {
             return value
         }
         let words = kinds.map(\.rawValue).joined(separator: ", ")
-        value.kind = reader.require("type", because: "it is one of \(words)").flatMap { reader.word($0, "type") }
+        value.kind = reader.require("type", because: "use one of \(words)").flatMap { reader.word($0, "type") }
         value.values = reader.texts("values") ?? []
         value.defaultValue = readDefault(&reader)
         value.description = reader.text("description")?.value

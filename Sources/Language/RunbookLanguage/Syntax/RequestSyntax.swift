@@ -22,9 +22,9 @@ package struct RequestSyntax: Sendable {
 
 extension RunbookParser {
     func request(_ reader: inout MappingReader) -> RequestSyntax {
-        let help = "say where it goes: url: \"http://cruise-control:9090/kafkacruisecontrol/rebalance\""
+        let help = "add the address, such as url: \"http://cruise-control:9090/kafkacruisecontrol/rebalance\""
         let url = reader.require("url", because: help).flatMap { reader.template($0, "url") }
-        let headers = (reader.named("headers", "a mapping of names to texts") ?? []).compactMap { name, value in
+        let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, value in
             reader.template(value, name.value).map { EnvironmentSyntax(name: name, value: $0) }
         }
         return RequestSyntax(

@@ -11,16 +11,16 @@ extension Diagnostic {
     package static func notActedUpon(_ key: String, at span: SourceSpan) -> Self {
         let instead = UnsupportedKeys.instead[key]
         let other = instead.map { "\($0); " } ?? ""
-        let help = "\(other)delete it, or leave it for a later version; the rest of the file is used"
-        return self.warning(500, "this version does nothing with '\(key)'", at: span, help: help)
+        let help = "\(other)you can remove it; the rest of the file is still used"
+        return self.warning(500, "this version ignores '\(key)'", at: span, help: help)
     }
 
     static func notKept(_ words: String, at span: SourceSpan, help: String) -> Self {
-        self.error(583, "'\(words)' promises what would not be done", at: span, help: help)
+        self.error(583, "'\(words)' is not supported, and is unsafe to ignore", at: span, help: help)
     }
 
     static func lacking(_ what: String, for key: Spanned<String>, help: String) -> Self {
-        self.error(584, "'\(key.value)' can do nothing without \(what)", at: key.span, help: help)
+        self.error(584, "'\(key.value)' has no effect without \(what)", at: key.span, help: help)
     }
 
     // MARK: Settings
@@ -28,9 +28,10 @@ extension Diagnostic {
     package static func badDefault(_ given: GivenDefault, _ kind: PlanParameter.Kind) -> Self {
         self.error(
             132,
-            "this is no default for the parameter '\(given.name.value)'",
+            "this is not a valid default for the parameter '\(given.name.value)'",
             at: given.value.span,
-            help: kind == .secret ? "a secret has none" : "the runbook '\(given.runbook.value)' wants \(kind.example)"
+            help: kind == .secret
+                ? "a secret cannot have a default" : "the runbook '\(given.runbook.value)' expects \(kind.example)"
         )
     }
 
@@ -40,20 +41,25 @@ extension Diagnostic {
             "the runbook '\(given.runbook.value)' has no parameter '\(given.name.value)'",
             at: given.name.span,
             help: DidYouMean.help(for: given.name.value, among: known)
-                ?? "it has \(known.isEmpty ? "none" : known.joined(separator: ", "))"
+                ?? "available: \(known.isEmpty ? "none" : known.joined(separator: ", "))"
         )
     }
 
     package static func defaultsOfAnother(_ name: Spanned<String>, than runbook: String) -> Self {
-        self.warning(133, "these defaults are not for '\(runbook)'", at: name.span, help: "did you mean '\(runbook)'?")
+        self.warning(
+            133,
+            "these defaults do not apply to '\(runbook)'",
+            at: name.span,
+            help: "did you mean '\(runbook)'?"
+        )
     }
 
     package static func badSettingName(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             108,
-            "'\(name)' cannot name a setting",
+            "'\(name)' is not a valid setting name",
             at: span,
-            help: "a name begins with a letter a-z and goes on with a-z, 0-9 and '_', at most 64 characters"
+            help: "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters"
         )
     }
 
@@ -64,9 +70,9 @@ extension Diagnostic {
     ) -> Self {
         self.error(
             132,
-            "'\(given.value.value)' is no value of the setting '\(given.name.value)'",
+            "'\(given.value.value)' is not a valid value for the setting '\(given.name.value)'",
             at: given.value.span,
-            help: "the runbook '\(runbook)' wants \(kind.example)"
+            help: "the runbook '\(runbook)' expects \(kind.example)"
         )
     }
 
@@ -76,7 +82,7 @@ extension Diagnostic {
             severity: .warning,
             message: "the runbook '\(runbook)' has no setting '\(name.value)'",
             span: name.span,
-            help: "it has \(known.joined(separator: ", "))",
+            help: "available: \(known.joined(separator: ", "))",
             slip: DidYouMean.slip(for: name.value, among: known)
         )
     }
@@ -86,9 +92,9 @@ extension Diagnostic {
     package static func missingVariable(_ name: String, at span: SourceSpan) -> Self {
         self.error(
             501,
-            "the environment has no variable '\(name)'",
+            "the environment variable '\(name)' is not set",
             at: span,
-            help: "export it before selfheal starts; under systemd, 'EnvironmentFile=' does"
+            help: "export it before starting selfheal; under systemd, use 'EnvironmentFile='"
         )
     }
 
@@ -96,9 +102,10 @@ extension Diagnostic {
         self.error(
             502,
             isExpression
-                ? "an expression means nothing in the configuration" : "this names no variable of the environment",
+                ? "expressions are not allowed in the configuration"
+                : "this is not a valid reference to an environment variable",
             at: span,
-            help: "write ${NAME} with letters, digits and '_', or ${file:PATH}; for '${' itself write '$${'"
+            help: "write ${NAME} with letters, digits and '_', or ${file:PATH}; for a literal '${' write '$${'"
         )
     }
 
@@ -121,10 +128,10 @@ extension Diagnostic {
     package static func duplicateAddress(_ address: String, at span: SourceSpan, first: SourceSpan) -> Self {
         self.error(
             505,
-            "'\(address)' belongs to two nodes",
+            "two nodes have the address '\(address)'",
             at: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "what is asked of the one would be answered by the other; give each its own host or port"
+            help: "give each node its own host or port, so that probes can distinguish them"
         )
     }
 
@@ -134,16 +141,17 @@ extension Diagnostic {
             "two nodes of role '\(role)' have the id \(id)",
             at: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "an id is the cluster's own name for a node: 'broker.id' or 'myid'"
+            help: "use each node's own 'broker.id' or 'myid'"
         )
     }
 
     package static func evenVoters(_ count: Int, at span: SourceSpan) -> Self {
         self.warning(
             507,
-            "an ensemble of \(count) voters survives no more losses than one of \(count - 1)",
+            "an ensemble of \(count) voters tolerates no more failures than one of \(count - 1)",
             at: span,
-            help: "have an odd number, or make one an observer with 'voter: false' here and in its own configuration"
+            help: "use an odd number, or make one member an observer with 'voter: false' here and in its own "
+                + "configuration"
         )
     }
 
@@ -151,27 +159,27 @@ extension Diagnostic {
         let article = what.first.map { "aeiou".contains($0) } == true ? "an" : "a"
         return self.error(
             508,
-            "'\(name)' cannot name \(article) \(what)",
+            "'\(name)' is not a valid name for \(article) \(what)",
             at: span,
-            help: "a name begins with a letter or a digit and goes on with letters, digits, '.', '_', '-' and '@'"
+            help: "start with a letter or digit, then use letters, digits, '.', '_', '-' and '@'"
         )
     }
 
     package static func badHost(_ host: String, at span: SourceSpan) -> Self {
         self.error(
             509,
-            "'\(host)' is no host",
+            "'\(host)' is not a valid host",
             at: span,
-            help: "write a name or an address alone, such as kafka1.example.com or 10.0.4.7; the port has its own key"
+            help: "write only a name or an address, such as kafka1.example.com or 10.0.4.7; put the port in 'port'"
         )
     }
 
     package static func relativeFolder(_ key: String, _ path: String, at span: SourceSpan) -> Self {
         self.error(
             510,
-            "'\(path)' is no absolute path",
+            "'\(path)' is not an absolute path",
             at: span,
-            help: "'\(key)' is a folder on the node, where there is no folder to start from: begin it with '/'"
+            help: "'\(key)' is a directory on the node, so it must begin with '/'"
         )
     }
 
@@ -182,14 +190,14 @@ extension Diagnostic {
             511,
             "the host key \(problem)",
             at: span,
-            help: "paste type and key, 'ssh-ed25519 AAAA…', as the node has it in /etc/ssh/ssh_host_ed25519_key.pub"
+            help: "paste the type and key ('ssh-ed25519 AAAA…') from /etc/ssh/ssh_host_ed25519_key.pub on the node"
         )
     }
 
     package static func noHostKey(_ node: String, at span: SourceSpan) -> Self {
         self.warning(
             512,
-            "nothing can be run on '\(node)', because it has no host key",
+            "commands cannot run on '\(node)', because it has no host key",
             at: span,
             help: "add 'ssh: { host_key: … }' with the line of /etc/ssh/ssh_host_ed25519_key.pub on the node"
         )
@@ -207,17 +215,17 @@ extension Diagnostic {
             "two people are named '\(name)'",
             at: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "names are what approvals are counted by: give each their own"
+            help: "give each person a unique name, because approvals are counted by name"
         )
     }
 
     package static func sharedUnixUser(_ user: String, at span: SourceSpan, first: SourceSpan) -> Self {
         self.error(
             515,
-            "the unix user '\(user)' is two people",
+            "two people have the unix user '\(user)'",
             at: span,
             notes: [Note(message: "the first is here", span: first)],
-            help: "one person could approve twice; a user of this machine speaks for one person"
+            help: "give each person their own unix user, so that one user cannot approve twice"
         )
     }
 
@@ -235,7 +243,7 @@ extension Diagnostic {
     package static func badMailServer(_ server: String, at span: SourceSpan) -> Self {
         self.error(
             517,
-            "'\(server)' is no mail server",
+            "'\(server)' is not a valid mail server URL",
             at: span,
             help: "write smtp://mail.example.com:587, or smtps://mail.example.com:465"
         )
@@ -244,14 +252,14 @@ extension Diagnostic {
     package static func badMailAddress(_ address: String, at span: SourceSpan) -> Self {
         self.error(
             518,
-            "'\(address)' is no mail address",
+            "'\(address)' is not a valid mail address",
             at: span,
             help: "write name@example.com or Name <name@example.com>"
         )
     }
 
     package static func badWebAddress(in channel: String, at span: SourceSpan) -> Self {
-        self.error(519, "\(channel) has no web address here", at: span, help: "write https://host/path")
+        self.error(519, "the URL of \(channel) is not valid", at: span, help: "write https://host/path")
     }
 
     package static func badChannelProxy(in channel: String, at span: SourceSpan) -> Self {
@@ -266,23 +274,24 @@ extension Diagnostic {
     package static func secretInFile(_ key: String, at span: SourceSpan) -> Self {
         self.warning(
             520,
-            "'\(key)' is a secret, and everyone who reads this file reads it",
+            "the secret '\(key)' is in plain text, visible to anyone who can read this file",
             at: span,
-            help: "keep it in the environment and write \"${NAME}\" here, or in a file: \"${file:/etc/selfheal/NAME}\""
+            help: "write \"${NAME}\" to read it from the environment, or \"${file:/etc/selfheal/NAME}\" to read it "
+                + "from a file"
         )
     }
 
     package static func passwordInTheOpen(at span: SourceSpan) -> Self {
         self.error(
             521,
-            "the password would travel unencrypted",
+            "the password would be sent unencrypted",
             at: span,
-            help: "write 'tls: required', or leave 'tls' out; only a server on this machine may go without"
+            help: "write 'tls: required', or remove 'tls'; only a server on this machine may be used without TLS"
         )
     }
 
     package static func noRecipients(at span: SourceSpan) -> Self {
-        self.error(523, "the mail goes to nobody", at: span, help: "name who gets it: to: [oncall@example.com]")
+        self.error(523, "the mail channel has no recipients", at: span, help: "add them: to: [oncall@example.com]")
     }
 
     // MARK: Watching
@@ -290,7 +299,7 @@ extension Diagnostic {
     package static func badSpan(_ key: String, _ text: String, least: Milliseconds, at span: SourceSpan) -> Self {
         self.error(
             533,
-            "'\(text)' is no duration for '\(key)'",
+            "'\(text)' is not a valid duration for '\(key)'",
             at: span,
             help: least == .zero
                 ? "write it like 30s, 5m or 1h30m" : "write it like 30s, 5m or 1h30m, and at least \(least)"
@@ -305,25 +314,25 @@ extension Diagnostic {
     ) -> Self {
         self.error(
             534,
-            "a look may take \(timeout), and the next one is due after \(every)",
+            "the probe timeout (\(timeout)) is longer than the interval (\(every))",
             at: span,
             notes: interval.map { [Note(message: "the interval is here", span: $0)] } ?? [],
-            help: "make 'timeout' shorter than 'interval', or nodes are seen late whenever one does not answer"
+            help: "make 'timeout' shorter than 'interval'; otherwise an unresponsive node delays its next probe"
         )
     }
 
     package static func badApprover(_ text: String, at span: SourceSpan) -> Self {
-        self.error(535, "'\(text)' names nobody", at: span, help: "write role:NAME or person:NAME")
+        self.error(535, "'\(text)' is not a valid approver", at: span, help: "write role:NAME or person:NAME")
     }
 
     package static func nobodyToAsk(_ approver: Approver, _ people: [Person], at span: SourceSpan) -> Self {
         let known =
             switch approver {
-            case _ where people.isEmpty: "the configuration has no 'people:'; name them with their roles"
-            case .role: "roles of 'people:': " + Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
-            case .person: "people there: " + people.map(\.name.text).joined(separator: ", ")
+            case _ where people.isEmpty: "the configuration has no 'people:'; add the operators with their roles"
+            case .role: "roles in 'people:': " + Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
+            case .person: "available people: " + people.map(\.name.text).joined(separator: ", ")
             }
-        return self.error(536, "nobody of 'people:' is \(approver.text)", at: span, help: known)
+        return self.error(536, "no entry of 'people:' matches \(approver.text)", at: span, help: known)
     }
 
     package static func unknownWatchChannel(_ name: String, known: [String], at span: SourceSpan) -> Self {
@@ -332,7 +341,8 @@ extension Diagnostic {
             "there is no channel '\(name)'",
             at: span,
             help: known.isEmpty
-                ? "'notifications: { channels: … }' has none" : "channels here: \(known.joined(separator: ", "))"
+                ? "add it under 'notifications: { channels: … }'"
+                : "available channels: \(known.joined(separator: ", "))"
         )
     }
 
@@ -348,9 +358,9 @@ extension Diagnostic {
     package static func badClockTime(_ text: String, at span: SourceSpan) -> Self {
         self.error(
             545,
-            "'\(text)' is no time",
+            "'\(text)' is not a valid time",
             at: span,
-            help: "write it as clocks of 'timezone' show it (UTC unless it is said): 2026-11-22 03:30"
+            help: "write the local time in 'timezone' (default UTC), such as 2026-11-22 03:30"
         )
     }
 
@@ -363,7 +373,7 @@ extension Diagnostic {
     package static func badListenAddress(_ text: String, at span: SourceSpan) -> Self {
         self.error(
             540,
-            "'\(text)' is no place to listen at",
+            "'\(text)' is not a valid listen address",
             at: span,
             help: "write an address of this machine and a port: 127.0.0.1:9480, 0.0.0.0:9480, \"[::1]:9480\""
         )
@@ -372,28 +382,29 @@ extension Diagnostic {
     package static func noKeyOrTwo(_ what: String, at span: SourceSpan) -> Self {
         self.error(
             541,
-            "\(what) has no key, or two",
+            "\(what) needs exactly one kind of authentication",
             at: span,
             help:
-                "write token: \"${NAME}\", or signing_key: \"${NAME}\"; 'open: true' believes everybody on this machine"
+                "write token: \"${NAME}\", or signing_key: \"${NAME}\"; 'open: true' trusts every user of "
+                + "this machine"
         )
     }
 
     package static func openToEverybody(_ address: String, at span: SourceSpan) -> Self {
         self.error(
             542,
-            "whoever reaches \(address) could start runbooks with an alert",
+            "anyone who can reach \(address) could start runbooks by sending an alert",
             at: span,
-            help: "say who may: alertmanager: { token: \"${NAME}\" }; or listen at 127.0.0.1"
+            help: "require a token with alertmanager: { token: \"${NAME}\" }, or listen on 127.0.0.1"
         )
     }
 
     package static func shortSecret(_ what: String, least: Int, at span: SourceSpan) -> Self {
         self.error(
             543,
-            "the key of \(what) can be guessed",
+            "the key of \(what) is too short",
             at: span,
-            help: "take at least \(least) bytes, such as what 'openssl rand -hex 32' prints"
+            help: "use at least \(least) bytes, such as the output of 'openssl rand -hex 32'"
         )
     }
 
@@ -407,7 +418,7 @@ extension Diagnostic {
     ) -> Self {
         self.error(
             522,
-            "'\(key)' and '\(other)' say the same thing",
+            "'\(key)' and '\(other)' are two names for the same setting",
             at: span,
             notes: [Note(message: "'\(other)' is here", span: first)],
             help: "keep one of them"

@@ -7,7 +7,7 @@ import RunbookYAML
 /// Mistakes in what a configuration is put together from.
 extension Diagnostic {
     package static func unreadableLayer(_ path: String, _ reason: String, at span: SourceSpan) -> Self {
-        let help = "a path that is not absolute is taken from the folder of the file in which it is written"
+        let help = "a relative path starts at the directory of the file that contains it"
         return self.error(560, "'\(path)' cannot be read: \(reason)", at: span, help: help)
     }
 
@@ -16,7 +16,7 @@ extension Diagnostic {
             561,
             "a file includes itself: \(chain.joined(separator: " → "))",
             at: span,
-            help: "take one of these 'include:' away, or move what both need into a third file"
+            help: "remove one of these 'include:' entries, or move the shared part into a third file"
         )
     }
 
@@ -25,7 +25,7 @@ extension Diagnostic {
             562,
             "too many files are included",
             at: span,
-            help: "a configuration has at most \(files) files, which include one another at most \(depth) deep"
+            help: "a configuration can have at most \(files) files, nested at most \(depth) levels deep"
         )
     }
 
@@ -39,10 +39,10 @@ extension Diagnostic {
         Self(
             code: Code(563),
             severity: .error,
-            message: "nothing is different in the environment '\(name)'",
+            message: "the environment '\(name)' has no overrides",
             span: span,
             help: "write '\(file)', or 'environments: { \(name): … }'"
-                + (known.isEmpty ? "" : "; there is \(known.joined(separator: ", "))"),
+                + (known.isEmpty ? "" : "; available: \(known.joined(separator: ", "))"),
             slip: slip
         )
     }
@@ -50,15 +50,21 @@ extension Diagnostic {
     package static func badSetting(at span: SourceSpan) -> Self {
         self.error(
             564,
-            "this sets nothing",
+            "this is not a valid key=value setting",
             at: span,
             help:
-                "write --set monitoring.interval=5s; a key with a full stop in it is quoted: nodes.\"a.example.com\".port=22"
+                "write --set monitoring.interval=5s; quote a key that contains a dot: "
+                + "nodes.\"a.example.com\".port=22"
         )
     }
 
     package static func tooManySettings(limit: Int, at span: SourceSpan) -> Self {
-        self.error(564, "'--set' is there more than \(limit) times", at: span, help: "write a file, and include it")
+        self.error(
+            564,
+            "'--set' is given more than \(limit) times",
+            at: span,
+            help: "put the values in a file, and include it"
+        )
     }
 
     package static func nothingToChange(
@@ -74,7 +80,8 @@ extension Diagnostic {
             message: "'\(list)' has no '\(name)' to change",
             span: span,
             help:
-                "there is \(known.isEmpty ? "nothing" : shown); a new one is written as an element of a list, with its name",
+                "available: \(known.isEmpty ? "none" : shown); to add a new one, write it as a list element "
+                + "with its name",
             slip: DidYouMean.slip(for: name, among: known)
         )
     }
@@ -82,10 +89,10 @@ extension Diagnostic {
     package static func fewBrokers(_ count: Int, least: Int, at span: SourceSpan, environment: SourceSpan) -> Self {
         self.error(
             566,
-            "production needs \(least) brokers, and this is \(count)",
+            "production needs at least \(least) brokers, but there are \(count)",
             at: span,
-            notes: [Note(message: "this says that it is production", span: environment)],
-            help: "with fewer, the loss of one leaves no copy to spare; name all brokers, or another environment"
+            notes: [Note(message: "the environment is set to production here", span: environment)],
+            help: "with fewer, losing one broker leaves no spare replica; list all brokers, or use another environment"
         )
     }
 
@@ -94,27 +101,27 @@ extension Diagnostic {
             567,
             "the secret in '\(path)' cannot be read: \(reason)",
             at: span,
-            help: "its first line is taken; it has to be there for the user that selfheal runs as"
+            help: "the user that runs selfheal must be able to read the file; its first line is the secret"
         )
     }
 
     package static func misplacedLayerKey(_ key: String, at span: SourceSpan) -> Self {
         self.error(
             568,
-            "'\(key)' means nothing here",
+            "'\(key)' is not allowed here",
             at: span,
             help:
-                "what belongs together is said at the top of a file, and not by an environment, 'base_config' or '--set'"
+                "it belongs at the top level of a file, not in an environment, 'base_config' or '--set'"
         )
     }
 
     /// What the file is, if it is plainly something else.
     static func foreign(_ root: YAMLNode) -> Self? {
         if let play = root.sequence?.first, let pair = play.pair("hosts") {
-            let help = "name the hosts under 'cluster:'; an act of a playbook is a step of a runbook"
+            let help = "list the hosts under 'cluster:', and turn the playbook's tasks into the steps of a runbook"
             return self.error(
                 569,
-                "this is a playbook for Ansible, and no configuration",
+                "this is an Ansible playbook, not a Selfheal configuration",
                 at: pair.key.span,
                 help: help
             )
@@ -124,20 +131,20 @@ extension Diagnostic {
         let found: (what: String, key: String, help: String)? =
             if keys.isSuperset(of: ["apiVersion", "kind"]) {
                 (
-                    "an object for Kubernetes", "apiVersion",
-                    "the configuration is what stands in a ConfigMap's 'data:'; save that text as a file of its own"
+                    "a Kubernetes object", "apiVersion",
+                    "if it is a ConfigMap, save the text under 'data:' as a separate file"
                 )
             } else if keys.contains("jobs"), keys.contains("on") || keys.contains("name") {
-                ("a workflow for continuous integration", "jobs", "name the file that it deploys")
+                ("a CI workflow", "jobs", "use the file that it deploys")
             } else if keys.contains("services"), keys.contains("version") {
                 (
                     "a Compose file", "services",
-                    "name the nodes that it starts under 'cluster:', with their hosts and ports"
+                    "list its nodes under 'cluster:', with their hosts and ports"
                 )
             } else if keys.contains("infrastructure_assessment") {
                 (
                     "a questionnaire", "infrastructure_assessment",
-                    "write the nodes themselves under 'cluster:'; 'selfheal doctor' finds out what they have"
+                    "list the nodes under 'cluster:', then check them with 'selfheal doctor'"
                 )
             } else {
                 nil
@@ -145,6 +152,11 @@ extension Diagnostic {
         guard !isOurs, let found, let pair = root.pair(found.key) else {
             return nil
         }
-        return self.error(569, "this is \(found.what), and no configuration", at: pair.key.span, help: found.help)
+        return self.error(
+            569,
+            "this is \(found.what), not a Selfheal configuration",
+            at: pair.key.span,
+            help: found.help
+        )
     }
 }

@@ -9,9 +9,9 @@ extension Diagnostic {
         Self(
             code: Code(570),
             severity: .warning,
-            message: "no node can be watched by '\(method)' as it is described",
+            message: "the method '\(method)' applies to no node",
             span: span,
-            help: "\(needs); nothing is done with the word"
+            help: "\(needs); the method is ignored"
         )
     }
 
@@ -28,7 +28,8 @@ extension Diagnostic {
             message: "'\(node)' has no port '\(port)'",
             span: span,
             help:
-                "its ports are: \(ports); add it under 'ports:', give its number, or say for which 'roles' the monitor is"
+                "its ports are: \(ports); add the port under 'ports:', give its number, or limit the monitor "
+                + "with 'roles'"
         )
     }
 
@@ -36,9 +37,9 @@ extension Diagnostic {
         Self(
             code: Code(572),
             severity: .error,
-            message: "what '\(method)' answers says by itself nothing of the node's health",
+            message: "a '\(method)' monitor needs a 'healthy' condition",
             span: span,
-            help: "say what must hold: healthy: \"result.value > 0.0\""
+            help: "add one, such as healthy: \"result.value > 0.0\""
         )
     }
 
@@ -54,7 +55,7 @@ extension Diagnostic {
             message: "'\(node)' has two monitors called '\(name)'",
             span: span,
             notes: [Note(message: "the other one is here", span: first)],
-            help: "the log and the metrics could not tell them apart; give one a 'name'"
+            help: "give one a different 'name', so that logs and metrics can distinguish them"
         )
     }
 
@@ -62,9 +63,9 @@ extension Diagnostic {
         Self(
             code: Code(575),
             severity: .error,
-            message: "there is no time zone '\(name)'",
+            message: "unknown time zone '\(name)'",
             span: span,
-            help: "name it as the system does, such as Europe/Berlin; 'ls /usr/share/zoneinfo' shows them"
+            help: "use an IANA name such as Europe/Berlin; 'ls /usr/share/zoneinfo' lists them"
         )
     }
 
@@ -73,9 +74,9 @@ extension Diagnostic {
         return Self(
             code: Code(576),
             severity: .error,
-            message: "the window holds back '\(name)', and no watched runbook is called so",
+            message: "the window applies to '\(name)', which is not a watched runbook",
             span: span,
-            help: "under 'watch: { runbooks: … }' there are: \(watched)"
+            help: "runbooks under 'watch:': \(watched)"
         )
     }
 
@@ -84,7 +85,7 @@ extension Diagnostic {
             582,
             "'\(path.value)' cannot be watched: \(reason)",
             at: path.span,
-            help: cure ?? "'serve' would watch nothing until that is mended"
+            help: cure ?? "'selfheal serve' does not start until this is fixed"
         )
     }
 
@@ -92,10 +93,10 @@ extension Diagnostic {
         Self(
             code: Code(577),
             severity: .error,
-            message: "the token would travel unencrypted",
+            message: "the token would be sent unencrypted",
             span: span,
             notes: [Note(message: "because of this address", span: url)],
-            help: "ask over https://; only an API on this machine, such as that of 'kubectl proxy', may go without"
+            help: "use https://; only an API on this machine, such as 'kubectl proxy', may be used without TLS"
         )
     }
 
@@ -103,9 +104,9 @@ extension Diagnostic {
         Self(
             code: Code(581),
             severity: .warning,
-            message: "brokers are sent the password unencrypted",
+            message: "the password is sent to the brokers unencrypted",
             span: span,
-            help: "add 'tls: true' if the listener speaks it, or log in by SCRAM-SHA-512, which does not send it"
+            help: "add 'tls: true' if the listener supports it, or use SCRAM-SHA-512, which does not send the password"
         )
     }
 
@@ -113,7 +114,7 @@ extension Diagnostic {
         Self(
             code: Code(578),
             severity: .error,
-            message: "nobody says where Kubernetes is asked",
+            message: "the address of the Kubernetes API is not configured",
             span: span,
             help: "add 'kubernetes: { url: …, token: \"${file:…}\", ca_file: … }' beside 'monitoring'"
         )
@@ -123,10 +124,11 @@ extension Diagnostic {
         Self(
             code: Code(579),
             severity: .error,
-            message: "'\(name)' cannot be asked about others",
+            message: "'\(name)' cannot be a vantage point, because it is not a node with SSH access",
             span: span,
             help: known.isEmpty
-                ? "give a node 'ssh:' and name it" : "name a node that SSH reaches: \(known.joined(separator: ", "))"
+                ? "add 'ssh:' to a node, and use that node"
+                : "use a node with SSH access: \(known.joined(separator: ", "))"
         )
     }
 
@@ -134,9 +136,9 @@ extension Diagnostic {
         Self(
             code: Code(580),
             severity: .error,
-            message: "\(count) nodes would be asked about each one that is silent",
+            message: "\(count) vantage points are too many",
             span: span,
-            help: "name at most \(most), in different places"
+            help: "list at most \(most), in different locations"
         )
     }
 
@@ -146,7 +148,7 @@ extension Diagnostic {
             severity: .error,
             message: "no node has the role '\(role)'",
             span: span,
-            help: "there are: \(known.joined(separator: ", "))"
+            help: "available: \(known.joined(separator: ", "))"
         )
     }
 }

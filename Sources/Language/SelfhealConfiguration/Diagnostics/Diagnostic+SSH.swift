@@ -8,54 +8,54 @@ extension Diagnostic {
     package static func secretInConfiguration(_ what: String, at span: SourceSpan) -> Self {
         self.ssh(
             524,
-            "\(what) must not stand in the configuration",
+            "\(what) must not be written in the configuration",
             at: span,
-            help: "write ${NAME} for a variable of the environment, or ${file:/etc/selfheal/passphrase}"
+            help: "write ${NAME} for an environment variable, or ${file:/etc/selfheal/passphrase}"
         )
     }
 
     package static func agentWithoutKey(at span: SourceSpan) -> Self {
         self.ssh(
             525,
-            "which of the agent's keys is meant?",
+            "'agent' needs 'public_key' to select a key",
             at: span,
-            help: "add public_key: with the line of the .pub file; no other key of the agent is ever offered"
+            help: "add public_key: with the line from the .pub file; the agent's other keys are never offered"
         )
     }
 
     package static func unknownJump(_ name: String, known: [String], at span: SourceSpan) -> Self {
         self.ssh(
             526,
-            "there is no node or jump host '\(name)' that SSH reaches",
+            "'\(name)' is neither a jump host nor a node with SSH access",
             at: span,
-            help: "known are: \(known.joined(separator: ", ")); add it to 'jump_hosts' with its address and host key"
+            help: "available: \(known.joined(separator: ", ")); add it to 'jump_hosts' with its address and host key"
         )
     }
 
     package static func jumpLoop(_ name: String, to node: String, at span: SourceSpan) -> Self {
         self.ssh(
             527,
-            "the way to '\(node)' comes by '\(name)' twice",
+            "the route to '\(node)' passes through '\(name)' twice",
             at: span,
-            help: "let the way begin at a host that is reached directly: jump: none"
+            help: "the first jump host must be directly reachable; give it jump: none"
         )
     }
 
     package static func tooManyJumps(_ count: Int, to node: String, at span: SourceSpan) -> Self {
         self.ssh(
             528,
-            "the way to '\(node)' leads over \(count) hosts, and three are the most",
+            "the route to '\(node)' has \(count) jump hosts; the limit is 3",
             at: span,
-            help: "shorten it: each host on the way is one more that may fail"
+            help: "use fewer jump hosts"
         )
     }
 
     package static func jumpHostNamedLikeNode(_ name: String, at span: SourceSpan) -> Self {
         self.ssh(
             529,
-            "'\(name)' is a node and a jump host",
+            "'\(name)' is both a node and a jump host",
             at: span,
-            help: "a node can be jumped over by its name; delete this one or rename it"
+            help: "a node can be used as a jump host by its name; remove or rename this entry"
         )
     }
 

@@ -104,7 +104,7 @@ struct ConfigurationLayers {
                 tree = self.merge(tree, included)
             }
         }
-        for (name, node) in reader.named("environments", "a mapping of names to what is different there") ?? [] {
+        for (name, node) in reader.named("environments", "a mapping of environment names to overrides") ?? [] {
             if let node = self.mapping(node, "environment '\(name.value)'") {
                 self.add(name.value, node)
             }

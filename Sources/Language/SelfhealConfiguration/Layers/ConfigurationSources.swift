@@ -33,7 +33,7 @@ package struct ConfigurationSources: Sendable {
         environment: [String: String],
         overlay: String? = nil,
         settings: [String] = [],
-        read: @escaping Reader = { _ in .failure(Unreadable(reason: "only one file is read here")) }
+        read: @escaping Reader = { _ in .failure(Unreadable(reason: "other files cannot be read here")) }
     ) {
         self.environment = environment
         self.overlay = overlay

@@ -65,9 +65,9 @@ extension EffectiveConfiguration.Origin {
             case .file: "\(self.name):\(self.line)"
             case .option: self.name
             case .default: "default"
-            case .key: "with \(self.name)"
+            case .key: "from \(self.name)"
             }
-        return place + (self.reference.map { ", from \($0)" } ?? "") + (self.isMissing ? ", which is not there" : "")
+        return place + (self.reference.map { ", from \($0)" } ?? "") + (self.isMissing ? ", which is not set" : "")
     }
 
     fileprivate var json: JSON {

@@ -37,7 +37,7 @@ extension ConfigurationReader {
             jump: reader.texts("jump"),
             become: self.become(&reader)
         )
-        for (role, node) in reader.named("roles", "a mapping of roles to how their nodes are reached") ?? [] {
+        for (role, node) in reader.named("roles", "a mapping of roles to SSH settings") ?? [] {
             guard var inner = MappingReader(node, what: "role '\(role.value)'", sink: self.sink) else { continue }
             access.becomeByRole[role.value] = self.become(&inner)
             inner.finish()
@@ -81,7 +81,7 @@ extension ConfigurationReader {
         let jump = reader.texts("jump") ?? defaults.jump
         let become =
             self.become(&reader) ?? roles.lazy.compactMap { defaults.becomeByRole[$0] }.first ?? defaults.become
-        let help = "or give it once for all nodes, in 'ssh:' at the top"
+        let help = "or set it once for all nodes, in the top-level 'ssh:'"
         if user == nil {
             _ = reader.require("user", because: help)
         }
@@ -187,7 +187,7 @@ extension ConfigurationReader {
             return nil
         }
         guard case .sequence(let elements) = node.kind else {
-            let help = "write [systemctl, \(verb), kafka]: every word arrives as it is, and no shell reads it"
+            let help = "write [systemctl, \(verb), kafka]; each word is passed unchanged, without a shell"
             self.sink.report(.wrongShape("'\(verb)'", needed: "a list of words", found: node, help: help))
             return nil
         }

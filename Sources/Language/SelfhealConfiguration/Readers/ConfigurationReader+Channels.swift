@@ -41,7 +41,7 @@ extension ConfigurationReader {
             return nil
         }
         let words = KindWord.allCases.map(\.rawValue).joined(separator: ", ")
-        let help = "say what it is: kind: \(words)"
+        let help = "add 'kind:' with one of \(words)"
         let word = reader.require("kind", because: help).flatMap { reader.word($0, "kind", KindWord.self) }
         guard let word else {
             // What keys there may be depends on the kind.
@@ -98,7 +98,7 @@ extension ConfigurationReader {
     }
 
     private func recipients(_ reader: inout MappingReader) -> [String] {
-        guard let pair = reader.requiredPair("to", or: ["to_emails"], because: "name who gets the mail") else {
+        guard let pair = reader.requiredPair("to", or: ["to_emails"], because: "add the recipients' addresses") else {
             return []
         }
         let texts = reader.texts(pair.key.text) ?? []
@@ -156,7 +156,7 @@ extension ConfigurationReader {
             _ = reader.require("password", because: "write password: \"${SMTP_PASSWORD}\"")
             return nil
         case (nil, .some):
-            _ = reader.require("user", because: "say whose password it is")
+            _ = reader.require("user", because: "add the user that the password belongs to")
             return nil
         case (nil, nil):
             return nil
@@ -168,7 +168,7 @@ extension ConfigurationReader {
     private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> Channel.Webhook? {
         let url = self.webAddress(&reader, "url", isSecret: isSlack)
         let key = isSlack ? nil : self.secret("signing_key", or: ["secret"], &reader)?.value
-        let headers = (reader.named("headers", "a mapping of names to texts") ?? []).compactMap { name, node in
+        let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, node in
             self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
                 Channel.Webhook.Header(name: name.value, value: $0.value)
             }

@@ -38,10 +38,13 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let url = reader.requiredText("url", because: "it selects the requests: url: https://prometheus.example.com")
+        let url = reader.requiredText(
+            "url",
+            because: "add the URL prefix that the endpoint applies to: url: https://prometheus.example.com"
+        )
         var endpoint = HTTPEndpoint(url: url?.value ?? "")
         self.readCredentials(&reader, into: &endpoint)
-        for (name, node) in reader.named("headers", "a mapping of names to texts") ?? [] {
+        for (name, node) in reader.named("headers", "a mapping of names to strings") ?? [] {
             endpoint.headers[name.value] = reader.text(node, name.value)?.value
             self.checkHeader(name, hasCredentials: endpoint.password != nil || endpoint.token != nil)
         }

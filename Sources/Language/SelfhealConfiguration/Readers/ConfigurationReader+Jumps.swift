@@ -28,7 +28,7 @@ extension ConfigurationReader {
         guard let address = node.mapping?.first(where: { $0.key.text == "address" })?.value.scalar?.text else {
             _ = MappingReader(node, what: "jump host '\(name.value)'", sink: self.sink).map { reader in
                 var reader = reader
-                _ = reader.require("address", because: "say where it is: address: bastion.example.com")
+                _ = reader.require("address", because: "add its address, such as address: bastion.example.com")
             }
             return nil
         }
@@ -157,7 +157,7 @@ extension ConfigurationReader {
             return nil
         }
         defer { inner.finish() }
-        let user = inner.requiredText("user", because: "say who runs commands: user: kafka").flatMap {
+        let user = inner.requiredText("user", because: "add the user that runs commands, such as user: kafka").flatMap {
             self.account($0)
         }
         let method = inner.word("method", BecomeMethod.self)

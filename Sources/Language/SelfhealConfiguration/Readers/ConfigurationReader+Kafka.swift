@@ -47,7 +47,8 @@ extension ConfigurationReader {
         let key = inner.text("key").map { self.folders.resolve($0) }
         let certificate =
             key == nil
-            ? inner.text("certificate") : inner.requiredText("certificate", because: "it is what the key belongs to")
+            ? inner.text("certificate")
+            : inner.requiredText("certificate", because: "add the certificate that belongs to the key")
         return KafkaAccess.Encryption(
             authorities: authorities,
             certificate: certificate.map { self.folders.resolve($0) },
@@ -61,11 +62,11 @@ extension ConfigurationReader {
         }
         defer { reader.finish() }
         let words = KafkaAccess.Login.Mechanism.allCases.map(\.rawValue).joined(separator: ", ")
-        let mechanism = reader.require("mechanism", because: "one of \(words)").flatMap {
+        let mechanism = reader.require("mechanism", because: "use one of \(words)").flatMap {
             reader.word($0, "mechanism", KafkaAccess.Login.Mechanism.self)
         }
-        let user = reader.requiredText("user", because: "who asks: user: selfheal")
-        let help = "where it is to be had: password: \"${KAFKA_PASSWORD}\""
+        let user = reader.requiredText("user", because: "add the SASL user, such as user: selfheal")
+        let help = "add a reference to the password: password: \"${KAFKA_PASSWORD}\""
         let password = reader.requiredText("password", because: help).flatMap { self.secretSource($0, "a password") }
         guard let mechanism, let user, let password else {
             return nil

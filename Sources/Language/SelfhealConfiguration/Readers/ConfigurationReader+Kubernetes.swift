@@ -13,7 +13,7 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let url = reader.requiredText("url", because: "the address of its API: url: https://10.96.0.1:443")
+        let url = reader.requiredText("url", because: "add the address of the API server: url: https://10.96.0.1:443")
         let token = reader.text("token")
         let source = token.flatMap { self.secretSource($0, "a token") }
         let authorities = reader.text("ca_file").map { self.folders.resolve($0) }

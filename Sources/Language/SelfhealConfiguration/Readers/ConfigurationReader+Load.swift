@@ -30,12 +30,12 @@ extension ConfigurationReader {
     func load(_ watch: inout MappingReader, _ words: inout LoadWords) {
         words.hasSource = watch.keySpan("load") != nil
         watch.section("load") { load, _ in
-            words.url = load.requiredText("url", because: "the address of a Prometheus server")?.value
+            words.url = load.requiredText("url", because: "add the address of a Prometheus server")?.value
             words.query = load.text("query")?.value
             words.above = load.int("above", in: Self.numbers)
             load.section("unless") { unless, _ in
-                let query = unless.requiredText("query", because: "what Prometheus is asked, which gives one number")
-                _ = unless.require("above", because: "the number above which it counts")
+                let query = unless.requiredText("query", because: "add a PromQL query that returns one number")
+                _ = unless.require("above", because: "add the threshold")
                 if let above = unless.int("above", in: Self.numbers), let query {
                     words.unless = LoadRule.Reading(query: query.value, above: above.value)
                 }
@@ -69,7 +69,7 @@ extension ConfigurationReader {
                 "graceful_recovery",
                 is: true,
                 &section,
-                because: "quorums and replicas in sync are always kept"
+                because: "quorums and in-sync replicas are always protected"
             )
             let threshold = section.int("load_threshold", in: 1...100)
             let partitions = section.int("partition_threshold", in: Self.numbers)
@@ -91,7 +91,7 @@ extension ConfigurationReader {
     func loadRule(_ words: LoadWords, _ inventory: Inventory) -> LoadRule? {
         if let asker = words.asker, !words.hasSource {
             let cure = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"
-            self.sink.report(.lacking("somebody who measures the load", for: asker, help: cure))
+            self.sink.report(.lacking("a source for the load", for: asker, help: cure))
         }
         guard let url = words.url else {
             return nil
@@ -105,9 +105,9 @@ extension ConfigurationReader {
         let memory = "100 - 100 * node_memory_MemAvailable_bytes{\(ours)} / node_memory_MemTotal_bytes"
         let loads = [
             LoadRule.Reading(query: words.query ?? "avg(\(cpu))", above: words.above?.value ?? Self.usualLoad),
-            words.cpu.map { LoadRule.Reading("the CPU use of the busiest host", query: "max(\(cpu))", above: $0) },
+            words.cpu.map { LoadRule.Reading("the highest CPU usage of a host", query: "max(\(cpu))", above: $0) },
             words.memory.map {
-                LoadRule.Reading("the memory use of the fullest host", query: "max(\(memory))", above: $0)
+                LoadRule.Reading("the highest memory usage of a host", query: "max(\(memory))", above: $0)
             },
         ]
         return LoadRule(url: url, loads: loads.compactMap { $0 }, unless: words.unless)

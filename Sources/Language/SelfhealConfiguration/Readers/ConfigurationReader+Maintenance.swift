@@ -24,7 +24,10 @@ extension ConfigurationReader {
         let elements = reader.elements("maintenance", "a list of windows") ?? []
         if elements.count > MaintenanceWindow.limit {
             self.sink.report(
-                .badWindow("\(elements.count) windows; \(MaintenanceWindow.limit) are the most", at: elements[0].span)
+                .badWindow(
+                    "there are \(elements.count) windows; the limit is \(MaintenanceWindow.limit)",
+                    at: elements[0].span
+                )
             )
             return []
         }
@@ -49,7 +52,7 @@ extension ConfigurationReader {
         // What is wrong with the length has been said.
         case (nil, nil, .some, nil) where reader.keySpan("lasts") != nil: times = nil
         default:
-            self.sink.report(.badWindow("a window has 'from' and 'to', or 'cron' and 'lasts'", at: node.span))
+            self.sink.report(.badWindow("a window needs either 'from' and 'to', or 'cron' and 'lasts'", at: node.span))
             times = nil
         }
         self.windowNaming.names.zones += timezone.map { [$0] } ?? []
@@ -88,7 +91,7 @@ extension ConfigurationReader {
         _ reader: inout MappingReader
     ) -> MaintenanceWindow.Times? {
         guard lasts.value <= MaintenanceWindow.longest else {
-            self.sink.report(.badWindow("a window of a series lasts 7d at most", at: lasts.span))
+            self.sink.report(.badWindow("a recurring window can last at most 7d", at: lasts.span))
             return nil
         }
         guard let text = reader.text(cron, "cron") else {

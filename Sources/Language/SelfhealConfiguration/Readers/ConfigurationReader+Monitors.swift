@@ -286,14 +286,14 @@ extension MonitorWord {
     var needs: String {
         switch self {
         case .socket: "it needs a 'port', or the role of a ZooKeeper server"
-        case .zookeeper: "it asks nodes with a port 'client'"
-        case .kafka: "it asks KRaft controllers, and nodes with a port 'broker'"
-        case .tls: "it asks nodes with a port 'tls': ports: { tls: 9093 }"
-        case .http: "it asks nodes with a port 'http': ports: { http: 8080 }"
+        case .zookeeper: "it needs nodes with a port 'client'"
+        case .kafka: "it needs KRaft controllers, or nodes with a port 'broker'"
+        case .tls: "it needs nodes with a port 'tls': ports: { tls: 9093 }"
+        case .http: "it needs nodes with a port 'http': ports: { http: 8080 }"
         case .jmx:
-            "Java is asked through Jolokia, over HTTP: ports: { jolokia: 8778 }; 'jmx_port' speaks RMI, which is not spoken here"
+            "it needs Jolokia over HTTP: ports: { jolokia: 8778 }; 'jmx_port' uses RMI, which is not supported"
         case .kubernetes:
-            "it asks 'kubernetes: { url: … }' about nodes whose host is POD.SERVICE.NAMESPACE.svc, as the cluster's DNS calls them"
+            "it needs 'kubernetes: { url: … }' and nodes whose host is POD.SERVICE.NAMESPACE.svc"
         }
     }
 }

@@ -36,7 +36,7 @@ private struct PlacedNode {
 
 extension ConfigurationReader {
     func cluster(_ node: YAMLNode, _ access: DefaultAccess) -> Inventory? {
-        let help = "it has 'zookeeper_nodes:', 'kafka_brokers:', 'kraft_controllers:' or 'nodes:'"
+        let help = "list the nodes under 'zookeeper_nodes:', 'kafka_brokers:', 'kraft_controllers:' or 'nodes:'"
         guard var reader = MappingReader(node, what: "'cluster'", sink: self.sink, help: help) else {
             return nil
         }
@@ -77,7 +77,9 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let host = reader.requiredText("host", because: "say where it is: host: kafka1.example.com").flatMap(self.host)
+        let host = reader.requiredText("host", because: "add its address, such as host: kafka1.example.com").flatMap(
+            self.host
+        )
         let name = reader.text("name", or: "node_id").flatMap { self.name($0, "node") }
         let extraRoles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role")?.value }
         let id = reader.int("id", in: 0...Int(Int32.max))
@@ -143,7 +145,7 @@ extension ConfigurationReader {
 
     private func labels(_ reader: inout MappingReader) -> [String: String] {
         var labels: [String: String] = [:]
-        for (name, value) in reader.named("labels", "a mapping of names to texts") ?? [] {
+        for (name, value) in reader.named("labels", "a mapping of names to strings") ?? [] {
             labels[name.value] = reader.text(value, name.value)?.value
         }
         return labels

@@ -45,7 +45,7 @@ extension ConfigurationReader {
             }
         }
         recovery.section("conservative_recovery") { section, _ in
-            let reason = "brokers that start together overload those that are left"
+            let reason = "starting several brokers at once overloads the remaining ones"
             self.expect("sequential_recovery", is: true, &section, because: reason)
             for name in ["inter_recovery_delay", "validation_timeout"] {
                 self.give(section.seconds(name), to: name, of: runbook, &site)
@@ -61,7 +61,8 @@ extension ConfigurationReader {
                 procedures.map(\.value) != Self.emergencyProcedures
             {
                 let help =
-                    "'zookeeper_quorum_loss' does \(Self.emergencyProcedures.joined(separator: ", ")); other steps belong into a copy of it"
+                    "'zookeeper_quorum_loss' performs \(Self.emergencyProcedures.joined(separator: ", ")); "
+                    + "for other steps, edit a copy of that runbook"
                 let span = section.keySpan("emergency_procedures") ?? key.span
                 self.sink.report(.notKept("emergency_procedures", at: span, help: help))
             }
@@ -73,7 +74,12 @@ extension ConfigurationReader {
         root.section("multi_datacenter") { section, _ in
             section.section("failover") { failover, key in
                 self.expect(runbook, isWatched: true, for: key, site)
-                self.expect("automatic", is: false, &failover, because: "a failover can lose records, so people decide")
+                self.expect(
+                    "automatic",
+                    is: false,
+                    &failover,
+                    because: "a failover can lose records, so it always needs approval"
+                )
                 self.give(failover.seconds("detection_threshold"), to: "detection_threshold", of: runbook, &site)
                 for check in failover.texts("validation_checks") ?? [] where !Self.failoverChecks.contains(check.value)
                 {
@@ -97,10 +103,10 @@ extension ConfigurationReader {
             ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
         }
         if isWatched, !isThere {
-            let cure = "what heals is a runbook: add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
+            let cure = "add 'watch: { runbooks: [runbooks/\(runbook).yaml] }'"
             self.sink.report(.lacking("the runbook '\(runbook)'", for: key, help: cure))
         } else if !isWatched, isThere {
-            let cure = "it is switched off here, and '\(runbook)' is watched: take that out of 'watch: { runbooks: … }'"
+            let cure = "it is disabled here, but '\(runbook)' is watched; remove it from 'watch: { runbooks: … }'"
             self.sink.report(.notKept(key.value, at: key.span, help: cure))
         }
     }

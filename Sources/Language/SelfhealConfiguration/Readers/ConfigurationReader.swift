@@ -22,7 +22,7 @@ struct ConfigurationReader {
 
     /// Nothing when it is no mapping at all; a cluster that could not be read has no nodes.
     func configuration(_ root: YAMLNode) -> SelfhealConfiguration? {
-        let help = "a configuration has 'cluster:' with the nodes"
+        let help = "a configuration needs 'cluster:' with the nodes"
         guard var reader = MappingReader(root, what: "the configuration", sink: self.sink, help: help) else {
             return nil
         }
@@ -103,7 +103,7 @@ struct ConfigurationReader {
                 self.sink.report(.notActedUpon(key, at: span))
             } else {
                 let instead = UnsupportedKeys.instead[key].map { "\($0); " } ?? ""
-                self.sink.report(.notKept(key, at: span, help: "\(instead)delete it, or put 'enabled: false' into it"))
+                self.sink.report(.notKept(key, at: span, help: "\(instead)remove it, or add 'enabled: false' to it"))
             }
         }
     }
@@ -142,7 +142,7 @@ struct ConfigurationReader {
             site.requesterMayApprove = security.bool("requester_may_approve")?.value ?? false
             let kafka = site.inventory.kafka
             security.section("ssl") { ssl, _ in
-                let reason = "an authority of your own is named by 'kafka: { tls: { ca_file: … } }'"
+                let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
                 self.expect("verify_certificates", is: true, &ssl, because: reason)
                 if ssl.bool("enabled")?.value ?? true {
                     site.inventory.kafka = kafka ?? KafkaAccess()
@@ -169,9 +169,10 @@ struct ConfigurationReader {
                 return nil
             }
             defer { reader.finish() }
-            let name = reader.requiredText("name", because: "runbooks call people by it: person:ada").flatMap {
-                self.name($0, "person")
-            }
+            let name = reader.requiredText("name", because: "add the name that runbooks refer to, as in person:ada")
+                .flatMap {
+                    self.name($0, "person")
+                }
             let user = reader.text("unix_user").flatMap { self.name($0, "unix user") }
             let roles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role") }
             if let name, let first = names.updateValue(name.span, forKey: name.value) {

@@ -63,9 +63,9 @@ enum SecretKeyNames {
             }
             var covered = diagnostic
             (covered.message, covered.slip) = (
-                "what begins with '*' is an alias, and no anchor of this name stands above it", nil
+                "a value that begins with '*' is an alias, and no anchor with this name is defined before it", nil
             )
-            covered.help = "put a secret that begins so in quotes"
+            covered.help = "put a secret that begins with '*' in quotes"
             return covered
         }
     }

@@ -21,7 +21,7 @@ extension Daemon {
             self.log(
                 .warning,
                 "run_began",
-                "run \(run) of '\(runbook)' begins: \(person) asked for it",
+                "run \(run) of '\(runbook)' started, requested by \(person)",
                 self.about(run.text)
             )
             handed.follower.began(handed.binding, freeze: freeze?.text)

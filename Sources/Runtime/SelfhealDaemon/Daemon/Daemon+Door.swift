@@ -25,7 +25,7 @@ extension Daemon {
             self.log(.info, "listening", "listening on \(settings.address), port \(server.port)")
             return Listener(desk: desk, address: settings.address, server: server)
         } catch {
-            throw EngineError("the service cannot listen: \(error)")
+            throw EngineError("the HTTP server cannot start: \(error)")
         }
     }
 
@@ -57,10 +57,10 @@ extension Daemon {
                 pause = Self.firstPause
             }
             let port = door.server.port
-            let text = "the service does not listen on \(door.address), port \(port) any more"
+            let text = "the HTTP server stopped listening on \(door.address), port \(port)"
             self.pulse.update { $0.deafness = text }
             self.metrics.closed()
-            self.log(.error, "listening_ended", "\(text); it is tried again in \(pause)")
+            self.log(.error, "listening_ended", "\(text); retrying in \(pause)")
             let old = door.server
             guard let server = await self.reopen(door, port, &pause) else {
                 break
@@ -86,10 +86,10 @@ extension Daemon {
             do {
                 return try await Self.listen(door.address, port, door.desk)
             } catch {
-                self.log(.error, "listening_ended", "\(error); it is tried again in \(pause)")
+                self.log(.error, "listening_ended", "\(error); retrying in \(pause)")
                 if !hasTold {
                     hasTold = true
-                    let text = "The service takes no alerts: \(error). It is tried again and again."
+                    let text = "The daemon cannot receive alerts: \(error). It keeps retrying."
                     await self.tell(MonitorNotice(severity: .critical, runbook: nil, message: text))
                 }
             }

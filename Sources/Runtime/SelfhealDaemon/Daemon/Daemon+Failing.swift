@@ -16,7 +16,7 @@ extension Daemon {
             return false
         }
         self.pulse.update { $0.failure = reason }
-        let text = "The watch ends, because nothing can be written down any more: \(reason)"
+        let text = "The daemon is exiting, because it cannot write to the store: \(reason)"
         self.log(.error, "store", text)
         await withTaskGroup(of: Void.self) { group in
             group.addTask { await self.tell(MonitorNotice(severity: .critical, runbook: nil, message: text)) }

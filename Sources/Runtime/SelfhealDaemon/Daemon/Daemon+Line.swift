@@ -28,7 +28,7 @@ extension Daemon {
                         if case .enqueued = inbox.yield(.admit(run, asker)) {
                             return
                         }
-                        asker.resume(returning: "the daemon is ending")
+                        asker.resume(returning: "the daemon is shutting down")
                     }
                 },
                 blindness: { [pulse = self.pulse] in await pulse.blindness() },

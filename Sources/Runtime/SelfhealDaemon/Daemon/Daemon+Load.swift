@@ -37,6 +37,6 @@ extension Daemon {
         if case .string(let problem) = facts["problem"], !problem.isEmpty {
             return .problem(problem)
         }
-        return .problem("'\(query)' gives no single number")
+        return .problem("'\(query)' did not return a single number")
     }
 }

@@ -13,13 +13,17 @@ extension Daemon {
         do {
             return try await self.engine.compareNodes()
         } catch {
-            self.log(.error, "store", "the nodes cannot be compared: \(EngineError(describing: error).message)")
+            self.log(
+                .error,
+                "store",
+                "cannot compare the nodes with the previous configuration: \(EngineError(describing: error).message)"
+            )
             return nil
         }
     }
 
     static func notice(of freeze: Freeze) -> MonitorNotice {
-        let text = "Everything is frozen: \(freeze.because). 'selfheal unfreeze' lifts it."
+        let text = "All automation is frozen: \(freeze.because). Run 'selfheal unfreeze' to lift the freeze."
         return MonitorNotice(severity: .critical, runbook: nil, message: text)
     }
 }

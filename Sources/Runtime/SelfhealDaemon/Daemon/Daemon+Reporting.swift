@@ -27,7 +27,8 @@ extension Daemon {
             self.log(
                 .error,
                 "notice_failed",
-                "'\(delivery.channel)' \(delivery.failure == nil ? "missed a recipient" : "could not be told"): \(problem)",
+                "channel '\(delivery.channel)' "
+                    + "\(delivery.failure == nil ? "missed a recipient" : "could not be notified"): \(problem)",
                 [JSONMember("channel", .string(delivery.channel))] + (run.map { self.about($0.text) } ?? [])
             )
         }
@@ -54,8 +55,8 @@ extension Daemon {
         self.record(deliveries, of: run)
         let what =
             notice.isApprovalRequest
-            ? "Run \(run) of '\(runbook)' waits for approval (see 'selfheal show \(run)'), but the request"
-            : "A notice of run \(run) of '\(runbook)' (see 'selfheal show \(run)')"
+            ? "Run \(run) of '\(runbook)' is waiting for approval (see 'selfheal show \(run)'), but the request"
+            : "A notification of run \(run) of '\(runbook)' (see 'selfheal show \(run)')"
         self.report(deliveries, of: what, on: notice.isApprovalRequest ? notice.text : run.text, runbook: runbook)
     }
 

@@ -40,7 +40,7 @@ extension Daemon {
                 self.log(
                     .warning,
                     "run_began",
-                    "run \(run) of '\(name)' begins: \(launch.reason)",
+                    "run \(run) of '\(name)' started: \(launch.reason)",
                     self.about(run.text)
                 )
             }
@@ -88,7 +88,7 @@ extension Daemon {
     private func reportFailure(of run: RunID, _ runbook: String, _ observer: GateWatcher) async {
         let message: String
         if let reason = observer.refusal {
-            message = "Run \(run) of '\(runbook)' did not begin, and nothing was done: \(reason)"
+            message = "Run \(run) of '\(runbook)' did not start, and no action was taken: \(reason)"
         } else if let (outcome, reason) = observer.unreportedFailure {
             let why = reason.isEmpty ? "" : ": \(reason)"
             message = "Run \(run) of '\(runbook)' \(outcome.rawValue)\(why). For details: selfheal show \(run)"
@@ -116,8 +116,9 @@ extension Daemon {
         }
         let place = doubt.target.map { " on \($0)" } ?? ""
         let message =
-            "Run \(run) waits for a person: '\(doubt.step)'\(place) is in doubt (\(doubt.reason)). Look there, and say by "
-            + "'selfheal settle \(run) \(doubt.step)' whether it happened."
+            "Run \(run) needs an operator: the result of '\(doubt.step)'\(place) is in doubt "
+            + "(\(doubt.reason)). Check whether the command took effect, then record that with 'selfheal "
+            + "settle \(run) \(doubt.step)'."
         self.inbox.yield(.event(.runDoubts(run, message, at: self.now)))
     }
 
@@ -130,19 +131,19 @@ extension Daemon {
         let hasActed = await self.engine.hasActed(run, ending: outcome)
         let hasLeftDoubt = await self.engine.hasLeftDoubt(run)
         self.metrics.ended(runbook, outcome)
-        self.log(.warning, "run_ended", "run \(run) ended \(outcome.rawValue)", self.about(run.text))
+        self.log(.warning, "run_ended", "run \(run) ended as \(outcome.rawValue)", self.about(run.text))
         self.inbox.yield(.event(.runEnded(run, outcome, hasActed: hasActed, hasLeftDoubt: hasLeftDoubt, at: self.now)))
     }
 
     private func stopped(_ run: RunID, of runbook: String, _ reason: EngineError) async {
         self.metrics.ended(runbook, nil)
-        self.log(.error, "run_stopped", "run \(run) stops where it is: \(reason.message)", self.about(run.text))
+        self.log(.error, "run_stopped", "run \(run) was interrupted: \(reason.message)", self.about(run.text))
         self.inbox.yield(.event(.runEnded(run, nil, at: self.now)))
         await self.tell(
             MonitorNotice(
                 severity: .critical,
                 runbook: nil,
-                message: "Run \(run) stops where it is, and a person has to look: \(reason.message)"
+                message: "Run \(run) was interrupted and needs an operator: \(reason.message)"
             )
         )
     }

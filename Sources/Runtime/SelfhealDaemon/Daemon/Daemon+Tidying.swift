@@ -35,11 +35,11 @@ extension Daemon {
                 try? await Task.sleep(for: Self.stepPause, clock: .continuous)
             }
         } catch {
-            self.log(.error, "store", "old runs cannot be forgotten: \(EngineError(describing: error))")
+            self.log(.error, "store", "cannot prune old runs: \(EngineError(describing: error))")
         }
         if count > 0 {
             let rule = self.engine.configuration.watch.retention.text
-            self.log(.info, "forgotten", "\(count.counted("run")) forgotten, as 'retention' says: \(rule)")
+            self.log(.info, "forgotten", "pruned \(count.counted("run")) according to 'retention': \(rule)")
         }
     }
 }

@@ -24,13 +24,13 @@ extension Daemon {
                 return
             } catch {
                 let reason = EngineError(describing: error).message
-                self.log(.error, "store", "a time that came cannot be written down, attempt \(attempt): \(reason)")
+                self.log(.error, "store", "cannot store a due schedule, attempt \(attempt): \(reason)")
                 try? await Task.sleep(for: .milliseconds(Self.acceptPause.count), clock: .continuous)
             }
         }
         self.pulse.update { $0.arriving -= wishes.count }
         let names = Set(wishes.map(\.runbook)).sorted().joined(separator: ", ")
-        let text = "It was time for \(names), which could not be written down, so nothing starts for it"
+        let text = "The schedule of \(names) was due but could not be stored, so no run was started"
         await self.tell(MonitorNotice(severity: .critical, runbook: nil, message: text))
     }
 
@@ -57,7 +57,7 @@ extension Daemon {
                 try await self.engine.setDecisions(latest, on: runbook)
             } catch {
                 let reason = EngineError(describing: error).message
-                self.log(.error, "store", "it cannot be written down what was decided on '\(runbook)': \(reason)")
+                self.log(.error, "store", "cannot store the decision on '\(runbook)': \(reason)")
             }
         }
     }
@@ -71,7 +71,7 @@ extension Daemon {
                 try await self.engine.setConditions(reading.conditions)
             } catch {
                 let reason = EngineError(describing: error).message
-                self.log(.error, "store", "it cannot be written down what is known of conditions: \(reason)")
+                self.log(.error, "store", "cannot store the state of the trigger conditions: \(reason)")
             }
         }
         await self.leave(reading.decisions, &mark)
@@ -86,7 +86,7 @@ extension Daemon {
             try await self.engine.setWatchedUntil(reading.timesHandled)
         } catch {
             let reason = EngineError(describing: error).message
-            self.log(.error, "store", "it cannot be written down until when somebody watched: \(reason)")
+            self.log(.error, "store", "cannot store the time of the last schedule check: \(reason)")
         }
     }
 }

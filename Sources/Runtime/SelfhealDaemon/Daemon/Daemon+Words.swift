@@ -24,15 +24,15 @@ extension Daemon {
     private func earlier(_ machine: MonitorMachine, _ runbook: String) -> [String] {
         let current = machine.decision(on: runbook)
         return (machine.history.decisions[runbook] ?? []).reversed().filter { $0.reason != current?.reason }.map {
-            "before that, \(self.now.elapsed(since: $0.at).rounded) ago: \($0.kind.rawValue): \($0.reason)"
+            "previously, \(self.now.elapsed(since: $0.at).rounded) ago: \($0.kind.rawValue): \($0.reason)"
         }
     }
 
     private func unended(_ machine: MonitorMachine, _ runbook: String) -> String? {
         let runs = machine.unended(of: runbook).map { run in
-            "\(run.run)\(run.isWaiting ? " (waits for people or a lock)" : "")"
+            "\(run.run)\(run.isWaiting ? " (waiting for an operator or a lock)" : "")"
         }
-        return runs.isEmpty ? nil : "not ended: run \(runs.joined(separator: ", "))"
+        return runs.isEmpty ? nil : "in progress: run \(runs.joined(separator: ", "))"
     }
 
     /// What waits, in the order in which it starts, where there is an order to tell.
@@ -45,18 +45,18 @@ extension Daemon {
             let span = self.now.elapsed(since: waiting.since).rounded
             return "\(place + 1). \(waiting.runbook) (\(waiting.severity.rawValue), for \(span))"
         }
-        return ["what waits starts in this order: \(places.joined(separator: ", "))"]
+        return ["waiting runbooks start in this order: \(places.joined(separator: ", "))"]
     }
 
     private func explain(_ machine: MonitorMachine, named runbook: String) -> String {
         let runs = self.unended(machine, runbook)
         guard let decision = machine.decision(on: runbook) else {
             let rest = [runs, machine.outlook(of: runbook)].compactMap { $0.map { "; \($0)" } }.joined()
-            return "\(runbook): nothing has been looked at yet\(rest)"
+            return "\(runbook): no probe results yet\(rest)"
         }
         let age = self.now.elapsed(since: decision.at).rounded
         // Who is held back knows of the freeze already.
-        let freeze = decision.kind == .held ? nil : machine.freeze.map { "nothing would start now: \($0.text)" }
+        let freeze = decision.kind == .held ? nil : machine.freeze.map { "no run can start now: \($0.text)" }
         let outlook = [runs, machine.outlook(of: runbook), freeze].compactMap { $0.map { "; \($0)" } }.joined()
         return "\(runbook): \(decision.kind.rawValue), decided \(age) ago: \(decision.reason)\(outlook)"
     }
@@ -68,16 +68,21 @@ extension Daemon {
             let level: LogEntry.Level = health == .up ? .info : .warning
             self.log(level, "health", "\(node) \(health.text)\(why)", [JSONMember("node", .string(node.text))])
         case .blind(let unseen, let all):
-            self.log(.error, "blind", "\(unseen) of \(all) nodes cannot be seen; nothing is started")
-        case .sighted: self.log(.info, "sighted", "more than half of the nodes can be seen again")
+            self.log(.error, "blind", "\(unseen) of \(all) nodes are unreachable; no run will start")
+        case .sighted: self.log(.info, "sighted", "more than half of the nodes are reachable again")
         case .missed(let runbook, let text):
             self.log(.warning, "missed", "\(runbook): \(text)", [JSONMember("runbook", .string(runbook))])
         case .flapping(let node, let text):
-            self.log(.warning, "flapping", "\(text); it counts as unknown", [JSONMember("node", .string(node.text))])
+            self.log(
+                .warning,
+                "flapping",
+                "\(text); its health counts as unknown",
+                [JSONMember("node", .string(node.text))]
+            )
         case .steady(let node):
-            self.log(.info, "steady", "\(node) is steady again", [JSONMember("node", .string(node.text))])
+            self.log(.info, "steady", "\(node) has stopped flapping", [JSONMember("node", .string(node.text))])
         case .cleared(let run, let what):
-            self.log(.info, "cleared", "what run \(run) was started for is over: \(what)", self.about(run.text))
+            self.log(.info, "cleared", "the trigger of run \(run) has resolved: \(what)", self.about(run.text))
         case .withdrawn(let run, let reason):
             self.log(.warning, "run_withdrawn", "run \(run) is cancelled: \(reason)", self.about(run.text))
         case .expired(let alerts, let runbook, let text):
@@ -89,7 +94,7 @@ extension Daemon {
             self.log(
                 .warning,
                 "notice_left_out",
-                "there was too much to tell people, and not this: \(notice.message)",
+                "notification suppressed by the rate limit: \(notice.message)",
                 notice.runbook.map { [JSONMember("runbook", .string($0))] } ?? []
             )
         }

@@ -175,7 +175,7 @@ package struct Daemon: Sendable {
                 self.log(
                     .warning,
                     "run_resumed",
-                    "run \(summary.id) of '\(summary.runbook)' is taken up again",
+                    "run \(summary.id) of '\(summary.runbook)' resumed",
                     self.about(summary.id)
                 )
                 work.addTask { await self.drive(RunID(summary.id), of: summary.runbook) }
@@ -299,12 +299,12 @@ package struct Daemon: Sendable {
             let (configuration, runbooks) = try source.load()
             self.inbox.yield(.reload(configuration, runbooks))
         } catch {
-            await self.keep("what is wrong stands on standard error, and 'selfheal config check' says it again")
+            await self.keep("see standard error, or run 'selfheal config check'")
         }
     }
 
     private func keep(_ reason: String) async {
-        let text = "The configuration was changed and cannot be used; the earlier one is kept: \(reason)"
+        let text = "The changed configuration is invalid, so the previous one stays in use: \(reason)"
         self.log(.error, "configuration_kept", text)
         await self.deliver(MonitorNotice(severity: .critical, runbook: nil, message: text))
     }
@@ -317,7 +317,7 @@ package struct Daemon: Sendable {
         let old = self.engine.configuration.http
         do throws(EngineError) {
             guard old?.address == configuration.http?.address, old?.port == configuration.http?.port else {
-                throw EngineError("another 'http: { listen: … }' takes a restart")
+                throw EngineError("changing 'http: { listen: … }' needs a restart")
             }
             try self.engine.reconfigure(configuration)
         } catch {
@@ -335,7 +335,7 @@ package struct Daemon: Sendable {
         )
         self.times.keep(configuration.inventory)
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
-        self.log(.warning, "configuration", "the configuration was read again; runbooks that may start: \(names)")
+        self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
         // Before anything is judged by the nodes that are left.
         let freezing = await self.compareNodes().map { freeze in
             self.pulse.update { $0.isFrozen = true }
@@ -448,7 +448,7 @@ package struct Daemon: Sendable {
             self.log(
                 .error,
                 "store",
-                "what became of an alert cannot be written down: \(EngineError(describing: error))"
+                "cannot store the result of an alert: \(EngineError(describing: error))"
             )
         }
     }
@@ -482,6 +482,6 @@ package struct Daemon: Sendable {
         let channels = self.engine.configuration.watch.channels
         let failures = await self.engine.announce(notice, on: channels)
         self.record(failures)
-        self.report(failures, of: "A notice of the daemon", on: "daemon", runbook: notice.runbook)
+        self.report(failures, of: "A notification from the daemon", on: "daemon", runbook: notice.runbook)
     }
 }

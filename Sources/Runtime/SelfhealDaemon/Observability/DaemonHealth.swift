@@ -67,7 +67,7 @@ final class DaemonHealth: Sendable {
     func blindness() async -> String? {
         await self.firstLooks.wait()
         return self.reading.withLock { reading in
-            reading.hadSeenAll ? reading.blindness : "not every node has been looked at since the daemon began"
+            reading.hadSeenAll ? reading.blindness : "some nodes have not been probed since the daemon started"
         }
     }
 
@@ -96,11 +96,11 @@ extension DaemonHealth.Reading {
         }
         let idle = moment.elapsed(since: self.handled)
         guard idle < Self.patience else {
-            return "the watch has done nothing for \(idle.rounded)"
+            return "the daemon has made no progress for \(idle.rounded)"
         }
         let unseen = moment.elapsed(since: self.looked)
         guard nodes == 0 || unseen < staleAfter + Self.patience else {
-            return "no look at a node has come to an end for \(unseen.rounded)"
+            return "no probe has completed for \(unseen.rounded)"
         }
         return nil
     }

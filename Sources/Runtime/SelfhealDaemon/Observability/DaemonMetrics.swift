@@ -210,14 +210,14 @@ package final class DaemonMetrics: Sendable {
     func text(_ moment: Moment) -> String {
         let state = self.state.withLock { $0 }
         var page = Page()
-        page.begin("kafka_healing_health_checks_total", "counter", "Looks at a node that were answered.")
+        page.begin("kafka_healing_health_checks_total", "counter", "Completed health checks.")
         for monitor in state.monitors {
             if let looks = state.looks[monitor] {
                 let labels = [("node_id", monitor.node), ("node_type", looks.type), ("method", looks.method)]
                 page.sample("kafka_healing_health_checks_total", labels, Double(looks.counts.reduce(0, +)))
             }
         }
-        page.begin("kafka_healing_health_check_duration_seconds", "histogram", "How long a look at a node took.")
+        page.begin("kafka_healing_health_check_duration_seconds", "histogram", "The duration of health checks.")
         for monitor in state.monitors {
             if let looks = state.looks[monitor] {
                 Self.histogram(looks, [("node_id", monitor.node), ("method", looks.method)], &page)
@@ -226,7 +226,7 @@ package final class DaemonMetrics: Sendable {
         page.begin(
             "kafka_healing_node_health_status",
             "gauge",
-            "1: the node is up; 0: it is down; -1: it cannot be seen."
+            "1 if the node is up, 0 if it is down, -1 if its health is unknown."
         )
         for node in state.nodes {
             if let health = state.health[node], let type = state.types[node] {
@@ -238,55 +238,55 @@ package final class DaemonMetrics: Sendable {
                 )
             }
         }
-        page.begin("selfheal_node_flapping", "gauge", "1: the node changes too often to be believed.")
+        page.begin("selfheal_node_flapping", "gauge", "1 if the node's health is flapping.")
         for node in state.nodes {
             page.sample("selfheal_node_flapping", [("node_id", node)], state.flapping.contains(node) ? 1 : 0)
         }
         Self.recoveries(
             "kafka_healing_recovery_attempts_total",
-            "Commands begun that change the world.",
+            "Started commands that change something.",
             state.attempts,
             &page
         )
         Self.recoveries(
             "kafka_healing_recovery_success_total",
-            "Of these, those that ended well.",
+            "Successful commands that change something.",
             state.successes,
             &page
         )
         page.one(
             "kafka_healing_active_monitors",
             "gauge",
-            "Ways in which nodes are looked at.",
+            "The number of active monitors.",
             Double(state.monitors.count)
         )
-        page.one("kafka_healing_memory_usage_bytes", "gauge", "Memory that the daemon holds.", Self.memory())
+        page.one("kafka_healing_memory_usage_bytes", "gauge", "The daemon's memory usage.", Self.memory())
         Self.others(state, moment, &page)
         return page.text
     }
 
     private static func others(_ state: State, _ moment: Moment, _ page: inout Page) {
-        page.begin("selfheal_runs_total", "counter", "Runs that ended, by how.")
+        page.begin("selfheal_runs_total", "counter", "Finished runs, by outcome.")
         for (runbook, outcomes) in state.runs.sorted(by: { $0.key < $1.key }) {
             for (outcome, count) in outcomes.sorted(by: { $0.key < $1.key }) {
                 page.sample("selfheal_runs_total", [("runbook", runbook), ("outcome", outcome)], Double(count))
             }
         }
-        page.begin("selfheal_alerts_total", "counter", "Alerts and webhooks, by what became of them at the door.")
+        page.begin("selfheal_alerts_total", "counter", "Received alerts and webhooks, by result.")
         for result in AlertResult.allCases {
             page.sample("selfheal_alerts_total", [("result", result.rawValue)], Double(state.alerts[result] ?? 0))
         }
-        page.one("selfheal_alerts_waiting", "gauge", "Alerts that nobody has acted upon.", Double(moment.waitingAlerts))
+        page.one("selfheal_alerts_waiting", "gauge", "Alerts that are waiting for a run.", Double(moment.waitingAlerts))
         page.one(
             "selfheal_notices_total",
             "counter",
-            "Messages to people about what the watch decides.",
+            "Notifications about the daemon's decisions.",
             Double(state.notices)
         )
         page.begin(
             "selfheal_notice_failures_total",
             "counter",
-            "Notices that did not reach every recipient of a channel."
+            "Notifications that did not reach every recipient of a channel."
         )
         for (channel, count) in state.failedDeliveries.sorted(by: { $0.key < $1.key }) {
             page.sample("selfheal_notice_failures_total", [("channel", channel)], Double(count))
@@ -294,21 +294,26 @@ package final class DaemonMetrics: Sendable {
         page.one(
             "selfheal_listener_closings_total",
             "counter",
-            "How often the port closed by itself; it is opened again.",
+            "Unexpected closings of the HTTP listener, which is then reopened.",
             Double(state.closings)
         )
-        page.one("selfheal_frozen", "gauge", "1 while nothing may start or change the world.", moment.isFrozen ? 1 : 0)
+        page.one(
+            "selfheal_frozen",
+            "gauge",
+            "1 while a freeze blocks all triggers and changes.",
+            moment.isFrozen ? 1 : 0
+        )
         page.one(
             "selfheal_heartbeat_timestamp_seconds",
             "gauge",
-            "When the watch last made progress; if it falls behind, nobody watches.",
+            "The time at which the daemon last made progress.",
             moment.heartbeat
         )
         if let round = moment.lastRound {
             page.one(
                 "selfheal_round_timestamp_seconds",
                 "gauge",
-                "When every node had been looked at once more.",
+                "The time at which the last round of health checks completed.",
                 round
             )
         }

@@ -130,7 +130,7 @@ package final class LogBuffer: Sendable {
             }
             self.write(entries)
             if leftOut > 0 {
-                let text = "\(leftOut.counted("line")) left out here: the log is not taken as fast as it is written"
+                let text = "\(leftOut.counted("line")) dropped here, because the log's reader is too slow"
                 self.write([LogEntry(at: last.at, level: .warning, event: "log_gap", message: text)])
             }
         }

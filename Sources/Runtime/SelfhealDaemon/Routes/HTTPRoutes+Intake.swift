@@ -32,7 +32,7 @@ extension HTTPRoutes {
             return answer
         }
         let more = message.refusals.count > 1 ? " (and \(message.refusals.count - 1) more)" : ""
-        let rest = message.alerts.isEmpty ? "" : "; those that can be read are taken"
+        let rest = message.alerts.isEmpty ? "" : "; the valid alerts were accepted"
         let refusal = HTTPAnswer(400, "\(first.message)\(more)\(rest)\n")
         _ = self.refused(request, refusal, alerts: message.refusals.count)
         // A 503 makes the sender retry, and a 400 does not.
@@ -78,20 +78,22 @@ extension HTTPRoutes {
                 (taken, known) = (taken + new, known + admitted.count - new)
             }
         } catch {
-            let text = "it could not be written down: \(EngineError(describing: error).message)\n"
+            let text = "the alert could not be stored: \(EngineError(describing: error).message)\n"
             return self.refused(request, HTTPAnswer(503, text), alerts: max(1, wanted.count - taken - known))
         }
         let overflow = wanted.count - taken - known
         guard overflow == 0 else {
-            let text = "\(MonitorSettings.alertLimit) alerts wait already, and \(overflow) did not fit; send it again\n"
+            let text =
+                "the queue of \(MonitorSettings.alertLimit) alerts is full, so \(overflow) were not accepted; "
+                + "send them again later\n"
             return self.refused(
                 request,
                 HTTPAnswer(503, text, headers: [HTTPHeader("Retry-After", "5")]),
                 alerts: overflow
             )
         }
-        let others = unwatched > 0 ? ", no runbook waits for: \(unwatched)" : ""
-        return HTTPAnswer(200, "taken: \(taken), known: \(known), over: \(over)\(others)\n")
+        let others = unwatched > 0 ? ", unmatched \(unwatched)" : ""
+        return HTTPAnswer(200, "accepted \(taken), duplicate \(known), resolved \(over)\(others)\n")
     }
 
     /// Splits a list into parts that fit one transaction.

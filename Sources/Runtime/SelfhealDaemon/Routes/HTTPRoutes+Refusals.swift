@@ -51,8 +51,8 @@ extension HTTPRoutes {
     /// Reports alerts that the sender left out of a message.
     func truncated(_ count: Int) {
         let text =
-            "The sender left \(count.counted("alert")) out of a message (truncatedAlerts). "
-            + "Set 'max_alerts: 0' in its receiver, or route fewer alerts to Selfheal."
+            "The sender omitted \(count.counted("alert")) from a message (truncatedAlerts). Set 'max_alerts: "
+            + "0' in its receiver, or route fewer alerts to Selfheal."
         self.metrics.alerts(.truncated, count)
         self.log("alerts_truncated", text, [JSONMember("count", .int(Int64(count)))])
         self.report(MonitorNotice(severity: .warning, runbook: nil, message: text), "truncated")

@@ -51,7 +51,9 @@ struct HTTPRoutes: Sendable {
         case ("webhooks", 2):
             return await self.answer(request, by: ["POST"]) { await self.webhook(String(parts[1]), request) }
         default:
-            let routes = "there are /metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME\n"
+            let routes =
+                "not found; available paths: /metrics, /health, /ready, /alertmanager, /api/v2/alerts and "
+                + "/webhooks/NAME\n"
             return self.refused(request, HTTPAnswer(404, routes))
         }
     }
@@ -63,7 +65,7 @@ struct HTTPRoutes: Sendable {
     ) async -> HTTPAnswer {
         guard methods.contains(request.method) else {
             let allowed = HTTPHeader("Allow", methods.joined(separator: ", "))
-            return self.refused(request, HTTPAnswer(405, "\(methods[0]) this\n", headers: [allowed]))
+            return self.refused(request, HTTPAnswer(405, "method not allowed; use \(methods[0])\n", headers: [allowed]))
         }
         return await body()
     }
@@ -99,7 +101,7 @@ struct HTTPRoutes: Sendable {
     }
 
     private func health() -> HTTPAnswer {
-        self.trouble.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the watch makes progress\n")
+        self.trouble.map { HTTPAnswer(503, $0 + "\n") } ?? HTTPAnswer(200, "the daemon is healthy\n")
     }
 
     private func readiness() -> HTTPAnswer {
@@ -111,8 +113,8 @@ struct HTTPRoutes: Sendable {
             return HTTPAnswer(503, deafness + "\n")
         }
         return self.pulse.now.hasSeenAll
-            ? HTTPAnswer(200, "every node has been looked at\n")
-            : HTTPAnswer(503, "not every node has been looked at yet\n")
+            ? HTTPAnswer(200, "all nodes have been probed\n")
+            : HTTPAnswer(503, "some nodes have not been probed yet\n")
     }
 
     // MARK: What is sent to us
@@ -120,10 +122,10 @@ struct HTTPRoutes: Sendable {
     /// The refusal of a sender that may not post in Alertmanager's format, or `nil` if it may.
     func refusal(ofAlertSender request: HTTPRequest) -> HTTPAnswer? {
         guard let settings = self.settings else {
-            return HTTPAnswer(404, "alerts are not taken any more\n")
+            return HTTPAnswer(404, "alerts are no longer accepted\n")
         }
         guard let key = settings.alertmanager else {
-            return HTTPAnswer(403, "no alerts are taken: 'http: { alertmanager: … }' does not say who may send them\n")
+            return HTTPAnswer(403, "alerts are not accepted, because 'http: { alertmanager: … }' is not configured\n")
         }
         return self.refusal(of: request, key)
     }
@@ -147,7 +149,7 @@ struct HTTPRoutes: Sendable {
 
     private func webhook(_ name: String, _ request: HTTPRequest) async -> HTTPAnswer {
         guard let webhook = self.settings?.webhooks.first(where: { $0.name == name }) else {
-            return self.refused(request, HTTPAnswer(404, "there is no webhook of this name\n"))
+            return self.refused(request, HTTPAnswer(404, "there is no webhook with this name\n"))
         }
         if let refusal = self.refusal(of: request, webhook.key) {
             return self.refused(request, refusal)
@@ -160,7 +162,7 @@ struct HTTPRoutes: Sendable {
             identifier = request.header("idempotency-key").map { Alert.keyMark + $0 } ?? self.nextIdentifier()
         }
         guard identifier.utf8.count <= 100, !identifier.utf8.contains(0) else {
-            return self.refused(request, HTTPAnswer(400, "an Idempotency-Key has at most 96 bytes\n"))
+            return self.refused(request, HTTPAnswer(400, "an Idempotency-Key can have at most 96 bytes\n"))
         }
         do throws(AlertReader.Refusal) {
             return await self.take([try AlertReader.webhook(name, request.body, identifier: identifier)], of: request)
@@ -193,13 +195,13 @@ struct HTTPRoutes: Sendable {
             }
             let expected = MessageSignature.header(key: secret, unixSeconds: seconds, body: request.body)
             guard MessageSignature.areEqual(expected, given) else {
-                return HTTPAnswer(401, "the signature is not that of this message\n")
+                return HTTPAnswer(401, "the signature does not match the message\n")
             }
             let now = (self.engine.clock.now + self.engine.clock.offset).milliseconds / 1_000
             guard (now - Self.replayWindow...now + Self.replayWindow).contains(seconds) else {
                 return HTTPAnswer(
                     401,
-                    "the message is older or newer than \(Self.replayWindow) seconds; compare the clocks\n"
+                    "the message's timestamp is off by more than \(Self.replayWindow) seconds; check both clocks\n"
                 )
             }
             return nil

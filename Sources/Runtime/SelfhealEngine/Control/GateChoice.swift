@@ -17,12 +17,13 @@ struct GateChoice {
             if let gate = gates.first(where: { $0.step.text == step }) {
                 return .success(gate)
             }
-            let hint = gates.isEmpty ? "no gate of it is open" : "open is \(names)"
-            problem = "does not wait for an approval at '\(step)': \(hint)"
+            let hint = gates.isEmpty ? "no approval is pending" : "approval is pending at \(names)"
+            problem = "is not waiting for approval at '\(step)': \(hint)"
         } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.hasDigest) == true }) {
             return .success(gate)
         } else {
-            problem = gates.isEmpty ? "does not wait for an approval" : "has several open gates; name one of \(names)"
+            problem =
+                gates.isEmpty ? "is not waiting for approval" : "is waiting for several approvals; name one of \(names)"
         }
         return .failure(OperatorService.Refusal(text: "run \(run) \(problem)"))
     }

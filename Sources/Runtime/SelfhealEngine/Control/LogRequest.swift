@@ -31,11 +31,11 @@ extension Engine {
     func answer(_ request: LogRequest) -> ControlReply {
         guard let reader = self.log.withLock({ $0 }) else {
             return Self.refusal(
-                "the engine that runs is no daemon and keeps no log: 'selfheal show' tells what its runs do"
+                "the running engine is not a daemon and has no log; use 'selfheal show' to see its runs"
             )
         }
         return reader(request).map { .stream($0) }
-            ?? Self.refusal("too many follow the log already; try again without '--follow'")
+            ?? Self.refusal("too many clients are following the log; try again without '--follow'")
     }
 
     /// A log's lines are objects, and this is a text.
@@ -65,7 +65,7 @@ extension OperatorClient {
             }
         } catch let error as ControlError where [.noEngine, .staleSocket].contains(error.code) {
             throw EngineError(
-                "\(error.message); what it logged before is where its standard output went",
+                "\(error.message); earlier log lines are in the daemon's standard output or log file",
                 isAnswer: true
             )
         } catch {

@@ -97,7 +97,7 @@ package struct OperatorClient: Sendable {
         let engine = self.engine
         let alarm = Task { [notice = self.notice, patience = self.patience, onDelay = self.onDelay] in
             try await Task.sleep(for: notice, clock: .continuous)
-            onDelay("\(engine) has not answered yet; it is waited for up to \(patience.components.seconds) seconds")
+            onDelay("\(engine) has not responded yet; waiting up to \(patience.components.seconds) seconds")
         }
         defer { alarm.cancel() }
         do {
@@ -106,8 +106,9 @@ package struct OperatorClient: Sendable {
             return try JSONDecoding.decode(from: JSON(parsing: reply))
         } catch let error as ControlError where error.code == .timedOut {
             throw EngineError(
-                "\(engine) has not answered: it may have heard you all the same, and 'selfheal show' reads the store without it. "
-                    + "If it hangs, end that process: its runs rest in the store, and 'selfheal resume' goes on with them"
+                "\(engine) did not respond, but may have received the request; check with 'selfheal show', "
+                    + "which reads the store directly. If the engine hangs, stop its process and continue its runs "
+                    + "with 'selfheal resume'"
             )
         } catch {
             throw EngineError(describing: error)
@@ -135,7 +136,7 @@ package struct OperatorClient: Sendable {
             if answer.isDone, answer.digest == nil {
                 answer.text +=
                     isOver.map { "; it has ended: \($0.rawValue)" }
-                    ?? "; no engine is running: 'selfheal resume \(run)' goes on with it"
+                    ?? "; no engine is running; continue the run with 'selfheal resume \(run)'"
             }
             return answer
         } catch {

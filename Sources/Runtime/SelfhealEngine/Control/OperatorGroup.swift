@@ -13,14 +13,15 @@ enum OperatorGroup {
         var found: UnsafeMutablePointer<group>?
         guard getgrnam_r(name, &entry, &buffer, buffer.count, &found) == 0, found != nil else {
             throw EngineError(
-                "there is no unix group '\(name)'; 'store.group' names the group of those who operate runs"
+                "the unix group '\(name)' in 'store.group' does not exist"
             )
         }
         for (path, mode) in [(folder, mode_t(0o710)), ("\(folder)/\(socket)", mode_t(0o660))] {
             guard chown(path, uid_t.max, entry.gr_gid) == 0, chmod(path, mode) == 0 else {
                 let reason = String(cString: strerror(errno)).lowercased()
                 throw EngineError(
-                    "'\(path)' cannot be opened to the group '\(name)': \(reason); is its user a member of it?"
+                    "cannot give the group '\(name)' access to '\(path)': \(reason); check that the engine's "
+                        + "user is a member of it"
                 )
             }
         }

@@ -52,7 +52,9 @@ package struct OperatorService: Sendable {
             switch GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id) {
             case .failure(let refusal): return .refused(refusal.text)
             case .success(let gate):
-                var answer = OperatorAnswer.done("Run \(run.id) asks at '\(gate.step)':\n\(gate.message)")
+                var answer = OperatorAnswer.done(
+                    "Run \(run.id) is waiting for approval at '\(gate.step)':\n\(gate.message)"
+                )
                 answer.digest = gate.digest
                 return answer
             }
@@ -102,11 +104,15 @@ package struct OperatorService: Sendable {
                 ?? .failure(Refusal(text: self.stranger(unixUser)))
         }
         guard self.allowsSpeakingForOthers else {
-            return .failure(Refusal(text: "speaking for somebody else is for the practice cluster alone"))
+            return .failure(
+                Refusal(
+                    text: "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
+                )
+            )
         }
         guard let person = self.people.first(where: { $0.name.text == other }) else {
             let known = self.people.map(\.name.text).sorted().joined(separator: ", ")
-            return .failure(Refusal(text: "nobody is called '\(other)'; people are \(known)"))
+            return .failure(Refusal(text: "unknown person '\(other)'; available: \(known)"))
         }
         return .success(person)
     }
@@ -118,7 +124,8 @@ package struct OperatorService: Sendable {
     private func stranger(_ unixUser: String?) -> String {
         let user = unixUser ?? "unknown"
         return
-            "the user '\(user)' is nobody in the configuration; add '- { name: …, unix_user: \(user) }' under 'people:'"
+            "the user '\(user)' is not listed in the configuration; add '- { name: …, unix_user: \(user) }' "
+            + "under 'people:'"
     }
 
     // MARK: What
@@ -155,7 +162,7 @@ package struct OperatorService: Sendable {
         if machine.isAskedWhetherToBegin, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()
         {
-            return .refused("run \(run.id) must not begin yet: \(obstacle). Approve it again when that has ended")
+            return .refused("run \(run.id) cannot start yet: \(obstacle). Approve it again when that is resolved")
         }
         guard try await run.submit({ .voted(step, vote, at: $0) }) else {
             return .refused("run \(run.id) has ended")
@@ -167,7 +174,7 @@ package struct OperatorService: Sendable {
             case .voteCounted(_, let vote, let have, let needed):
                 return .done("\(vote.person) approved '\(step)': \(have) of \(needed)")
             case .left(step, _, let reason) where cast.decision == .granted:
-                return .refused("too late: \(reason ?? "the gate is closed")")
+                return .refused("too late: \(reason ?? "the approval request is closed")")
             default: continue
             }
         }
@@ -187,7 +194,7 @@ package struct OperatorService: Sendable {
         guard try await run.submit({ .cancelRequested(by: name, because: because, at: $0) }) else {
             return .refused("run \(run.id) has ended")
         }
-        let tail = flying.isEmpty ? "nothing is in flight" : "being stopped: \(flying.joined(separator: ", "))"
+        let tail = flying.isEmpty ? "no command is running" : "stopping: \(flying.joined(separator: ", "))"
         return .done("run \(run.id) is being cancelled; \(tail)")
     }
 
@@ -201,7 +208,7 @@ package struct OperatorService: Sendable {
         let doubts = known.filter { $0.step == step }
         guard !doubts.isEmpty else {
             let all = known.map { "'\($0.step)'" }.joined(separator: ", ")
-            let hint = all.isEmpty ? "nothing of it is" : "in doubt is \(all)"
+            let hint = all.isEmpty ? "the run has no command in doubt" : "in doubt: \(all)"
             return .refused("'\(step)' of run \(run.id) is not in doubt: \(hint)")
         }
         if settlement.target == nil, doubts.count > 1 {
@@ -214,7 +221,7 @@ package struct OperatorService: Sendable {
         guard try await run.submit({ .settled(step, settlement, at: $0) }) else {
             return .refused("run \(run.id) has ended")
         }
-        return .done("'\(step)' is settled: it \(settlement.happened ? "happened" : "did not happen")")
+        return .done("'\(step)' is settled: the command \(settlement.happened ? "happened" : "did not happen")")
     }
 
     /// What the machine would say to an event that came now, without telling it.

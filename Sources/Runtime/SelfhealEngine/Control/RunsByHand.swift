@@ -27,7 +27,7 @@ extension Engine {
             guard let watch = self.watch.withLock({ $0 }) else {
                 throw RunProgress.Refusal(
                     .takesNone,
-                    "the engine of this store drives runs of its own and takes no others"
+                    "the engine of this store is not a daemon and does not accept other runs"
                 )
             }
             let binding = try await self.bind(order, for: peer, watch)
@@ -38,7 +38,7 @@ extension Engine {
                 follower: follower
             )
             guard watch.carryOut(run) else {
-                throw RunProgress.Refusal(.no, "the daemon is ending: try again when the next one runs")
+                throw RunProgress.Refusal(.no, "the daemon is shutting down; try again after its restart")
             }
         } catch {
             follower.end(.refused(error))
@@ -66,8 +66,9 @@ extension Engine {
         guard peer.uid == geteuid() || peer.uid == 0 || watch.watches(settled.plan) else {
             throw RunProgress.Refusal(
                 .no,
-                "'\(order.plan.runbook)' is not watched, or not as it stands here, and only the user of the engine may start any other runbook",
-                help: "the configuration's 'watch: { runbooks: […] }' says what is watched"
+                "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
+                    + "engine's user may start it",
+                help: "the watched runbooks are listed under 'watch: { runbooks: […] }' in the configuration"
             )
         }
         if let misfit = order.misfit {
@@ -106,12 +107,12 @@ extension Engine {
     }
 
     private static func list(_ messages: [String]) -> String {
-        "it does not fit the configuration that the daemon has: \(messages.joined(separator: "; "))"
+        "the runbook does not fit the daemon's configuration: \(messages.joined(separator: "; "))"
     }
 }
 
 extension RunProgress.Refusal {
-    package static let anyway = "--anyway starts another all the same"
+    package static let anyway = "use --force to start another run anyway"
 }
 
 extension ManualRunOrder {
@@ -121,12 +122,12 @@ extension ManualRunOrder {
             let name = parameter.name
             if parameter.kind == .secret {
                 guard self.secrets?[name] != nil else {
-                    return "the secret '\(name)' must be given"
+                    return "the secret '\(name)' is required"
                 }
                 continue
             }
             guard let value = self.parameters[name], parameter.kind.takes(value) else {
-                return "'\(name)' must be given, and is \(parameter.kind.example)"
+                return "'\(name)' is required; expected \(parameter.kind.example)"
             }
         }
         let known = Set(self.plan.parameters.map(\.name))

@@ -68,7 +68,7 @@ final class AdmissionGuard: Sendable {
         do {
             evidence.freeze = try await self.freeze()?.refusal
         } catch {
-            evidence.freeze = "whether there is a freeze cannot be read: \(error)"
+            evidence.freeze = "cannot read the freeze state: \(error)"
         }
         return evidence
     }

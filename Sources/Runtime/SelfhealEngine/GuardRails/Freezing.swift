@@ -21,7 +21,7 @@ package enum WatchRequest: Hashable, Sendable, Codable {
     case why(runbook: String?)
 
     /// What there is to say to `why` where nobody watches.
-    static let nobodyWatches = "nobody watches: 'selfheal serve' does not run on this store"
+    static let nobodyWatches = "no daemon is running on this store; start one with 'selfheal serve'"
 }
 
 /// What an engine that watches is asked and told.
@@ -86,7 +86,7 @@ struct FreezeService: Sendable {
         switch request {
         case .freeze(let because):
             if let current {
-                return .refused("it is \(current.text) already; 'selfheal unfreeze' lifts it")
+                return .refused("already \(current.text); run 'selfheal unfreeze' to lift the freeze")
             }
             let freeze = Freeze(
                 by: person,
@@ -96,15 +96,15 @@ struct FreezeService: Sendable {
             try await self.keeper.keep(freeze)
             changed(freeze, person)
             return .done(
-                "frozen: nothing is started and nothing that changes the world is sent until 'selfheal unfreeze'"
+                "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"
             )
         case .unfreeze:
             guard let current else {
-                return .refused("nothing is frozen")
+                return .refused("there is no freeze")
             }
             try await self.keeper.keep(nil)
             changed(nil, person)
-            return .done("not frozen any more; it was \(current.text)")
+            return .done("freeze lifted; it was \(current.text)")
         case .why: return .refused(WatchRequest.nobodyWatches)
         }
     }
@@ -235,7 +235,7 @@ extension Engine {
                 id:
                     "watch-\(ContentDigest(of: Array(notice.message.utf8)).description.suffix(16))-\(moment.milliseconds)",
                 runbook: notice.runbook ?? "watch",
-                title: "Selfheal watches \(self.configuration.inventory.clusterName)",
+                title: "Selfheal daemon for \(self.configuration.inventory.clusterName)",
                 severity: notice.severity,
                 message: notice.message
             ),
@@ -254,7 +254,7 @@ extension Engine {
         if case .why(let runbook) = request, let watch {
             guard let text = await watch.explain(runbook) else {
                 return .refused(
-                    "'\(runbook ?? "")' is not watched; the configuration's 'watch: { runbooks: […] }' says what is"
+                    "'\(runbook ?? "")' is not watched; add it to 'watch: { runbooks: […] }' in the configuration"
                 )
             }
             return .done(text)

@@ -47,7 +47,7 @@ struct GuardedRequests: RequestRunner {
             return report
         }
         return CommandReport(
-            .inDoubt(reason: "it was being sent when the engine ended, and is not sent again: \(reason)")
+            .inDoubt(reason: "the engine stopped while sending it, and it is not sent again: \(reason)")
         )
     }
 

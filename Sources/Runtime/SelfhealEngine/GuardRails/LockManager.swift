@@ -20,8 +20,8 @@ actor LockManager {
         let holder: RunID
 
         func text(after wait: Milliseconds) -> String {
-            "the lock '\(self.lock.name)' is still held\(wait == .zero ? "" : " after \(wait)") by run \(self.holder); "
-                + "'selfheal show \(self.holder)' tells what that does"
+            "the lock '\(self.lock.name)' is still held\(wait == .zero ? "" : " after \(wait)") by run "
+                + "\(self.holder); see 'selfheal show \(self.holder)'"
         }
     }
 

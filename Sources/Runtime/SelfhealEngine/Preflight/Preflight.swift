@@ -51,7 +51,7 @@ package struct Preflight {
             misfits.append(
                 self.misfit(
                     of: selection,
-                    "'\(selection.name)' names the node '\(name)', which is not there",
+                    "'\(selection.name)' names the node '\(name)', which is not in the configuration",
                     self.knownNodes,
                     word: "\(name)"
                 )
@@ -65,11 +65,11 @@ package struct Preflight {
             }
             let named = steps.prefix(Self.namedSteps).map(\.state.step.text).joined(separator: ", ")
             let more = steps.count > Self.namedSteps ? ", …" : ""
-            let lacking = steps.isEmpty ? "" : ", and steps need one: \(named)\(more)"
+            let lacking = steps.isEmpty ? "" : ", but these steps need a target: \(named)\(more)"
             var misfit = self.misfit(
                 of: selection,
                 message + lacking,
-                "roles of this configuration: \(known)",
+                "available roles: \(known)",
                 word: role
             )
             misfit.isWarning = steps.isEmpty
@@ -88,7 +88,7 @@ package struct Preflight {
 
     private var unknownClusters: [PreflightProblem] {
         let known = (self.binding.inventory.clusters ?? []).map(\.key)
-        let list = known.isEmpty ? "it has none" : "it has \(known.joined(separator: ", "))"
+        let list = known.isEmpty ? "the configuration has no channels" : "available: \(known.joined(separator: ", "))"
         return (self.binding.plan.clusters ?? []).filter { !known.contains($0.name) }.map { cluster in
             PreflightProblem(
                 place: cluster.place,
@@ -99,7 +99,7 @@ package struct Preflight {
     }
 
     private var knownNodes: String {
-        "nodes of this configuration: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
+        "available nodes: \(self.binding.inventory.nodes.map(\.name.text).joined(separator: ", "))"
     }
 
     private func misfits(of step: PlanPreview.Step) -> [PreflightProblem] {
@@ -155,7 +155,7 @@ package struct Preflight {
     private func problems(with probe: ProbeSpecification, _ step: PlanPreview.Step) -> [Problem] {
         if case .kubernetes = probe, self.binding.inventory.kubernetes == nil {
             let help = "write 'kubernetes: { url: …, token: \"${file:…}\" }' there"
-            return [Problem("the configuration does not say where Kubernetes is asked", help)]
+            return [Problem("the address of the Kubernetes API is not configured", help)]
         }
         guard let port = probe.port else {
             return []
@@ -165,7 +165,7 @@ package struct Preflight {
             on: step,
             where: { $0.port(named: port).flatMap(UInt16.init(exactly:)) == nil },
             { "there is no port '\(port)' on \($0)" },
-            "ports of this configuration: \(known.isEmpty ? "none" : known); a number up to 65535 will do, too",
+            "available ports: \(known.isEmpty ? "none" : known); you can also use a number up to 65535",
             word: port
         )
     }
@@ -174,19 +174,19 @@ package struct Preflight {
         var problems = self.problems(
             on: step,
             where: { $0.ssh == nil },
-            { "commands cannot be sent to \($0): the configuration does not say how" },
-            "give it 'ssh:' with a user, a key and a pinned host key"
+            { "commands cannot be sent to \($0): SSH access is not configured" },
+            "add 'ssh:' with a user, a key and a pinned host key"
         )
         if case .service(let name, let verb) = action.command {
             let nodes = (step.targets?.candidates ?? []).compactMap { self.binding.inventory[$0] }
             let services = Set((nodes.flatMap(\.services) + self.binding.inventory.services).map(\.name)).sorted()
             let known =
-                services.isEmpty ? "it has no 'services:'" : "services there: \(services.joined(separator: ", "))"
+                services.isEmpty ? "it has no 'services:'" : "available services: \(services.joined(separator: ", "))"
             problems += self.problems(
                 on: step,
                 where: { self.binding.inventory.command(of: name, verb, on: $0) == nil },
                 { "there is no command to \(verb.rawValue) '\(name)' on \($0)" },
-                "the configuration says how services are started; \(known)",
+                "define the service in the configuration; \(known)",
                 word: name
             )
         }
@@ -220,8 +220,9 @@ package struct Preflight {
     private func problems(withChannels channels: [String]) -> [Problem] {
         channels.filter { !self.channels.contains($0) }.map { channel in
             let list =
-                self.channels.isEmpty ? "it has none" : "channels there: \(self.channels.joined(separator: ", "))"
-            let message = "nobody can be told by '\(channel)': the configuration has no such channel"
+                self.channels.isEmpty
+                ? "the configuration has no channels" : "available channels: \(self.channels.joined(separator: ", "))"
+            let message = "the configuration has no channel '\(channel)'"
             return Problem(message, list, word: channel)
         }
     }
@@ -233,11 +234,11 @@ package struct Preflight {
             switch approver {
             case .role(let role):
                 let known = Set(people.flatMap(\.roles)).sorted().joined(separator: ", ")
-                let help = "roles of 'people:': \(known.isEmpty ? "none" : known)"
-                problems.append(Problem("nobody has the role '\(role)'", help, word: approver.text))
+                let help = "roles in 'people:': \(known.isEmpty ? "none" : known)"
+                problems.append(Problem("no entry of 'people:' has the role '\(role)'", help, word: approver.text))
             case .person(let name):
                 let known = people.map(\.name.text).joined(separator: ", ")
-                let help = "people there: \(known.isEmpty ? "none" : known)"
+                let help = "available people: \(known.isEmpty ? "none" : known)"
                 problems.append(Problem("'people:' has no '\(name)'", help, word: approver.text))
             }
         }
@@ -250,14 +251,16 @@ package struct Preflight {
             return []
         }
         let who = action.from.map(\.text).joined(separator: ", ")
-        let message = "\(action.needed) of \(who) must approve, and there are \(able.count)"
+        let message =
+            "the step needs \(action.needed.counted("approval")) from \(who), but the configuration has "
+            + "\(able.count.counted("eligible approver"))"
         guard able.count >= action.needed else {
-            return [Problem(message, "name more people with that role, or ask fewer of them")]
+            return [Problem(message, "add more people with that role, or lower 'needed'")]
         }
         return [
             Problem(
-                "\(message) with \(self.binding.requestedBy), who starts the run and so may not approve it",
-                "somebody else has to start it; 'security: { requester_may_approve: true }' allows it"
+                "\(message), including the requester \(self.binding.requestedBy), who may not approve their own run",
+                "ask another user to start the run, or set 'security: { requester_may_approve: true }'"
             )
         ]
     }

@@ -24,7 +24,7 @@ enum SecretReader {
             }
         }
         guard missing.isEmpty else {
-            throw EngineError("a secret that the run needs is not there: \(missing.joined(separator: "; "))")
+            throw EngineError("a secret that the run needs is unavailable: \(missing.joined(separator: "; "))")
         }
         return RunSecrets(values)
     }
@@ -37,7 +37,7 @@ enum SecretReader {
         switch reference {
         case .environment(let name):
             guard let text = getenv(name) else {
-                return .failure(Problem(message: "the environment has no variable \(name)"))
+                return .failure(Problem(message: "the environment variable \(name) is not set"))
             }
             return .success(String(cString: text))
         case .file(let path): return self.contents(of: path)
@@ -54,7 +54,9 @@ enum SecretReader {
         defer { close(file) }
         var status = stat()
         guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            return .failure(Problem(message: "\(path) is no file that can be read again when the run is taken up"))
+            return .failure(
+                Problem(message: "\(path) is not a regular file, so it could not be read again when the run is resumed")
+            )
         }
         var bytes = [UInt8](repeating: 0, count: self.limit + 1)
         var count = 0

@@ -131,7 +131,7 @@ extension Engine {
                 alert.ends(whatBegan: $0)
             }
         }
-        let areNew = try await self.store.resolveAlerts(ends, "over before anything was begun for it")
+        let areNew = try await self.store.resolveAlerts(ends, "resolved before a run started")
         return zip(alerts, areNew).filter(\.1).map(\.0)
     }
 

@@ -30,7 +30,7 @@ extension Engine {
         var freeze: Freeze?
         if let loss = InventoryLoss(from: before, to: now) {
             let old = try await self.freeze()
-            let reason = old.map { "\($0.because); besides, \(loss.text)" } ?? loss.text
+            let reason = old.map { "\($0.because); also, \(loss.text)" } ?? loss.text
             let new = Freeze(by: old?.by ?? Self.watchName, because: reason, since: old?.since ?? self.clock.now)
             // First, so that an end in between loses nothing but the reason.
             try await self.freezes.keep(new)

@@ -28,14 +28,14 @@ package struct LeftInDoubt: Hashable, Sendable {
         let places = shown.map { "'\($0.step)'\($0.target.map { " on \($0)" } ?? "")" }.joined(separator: ", ")
         let more = self.doubts.count > shown.count ? " and \(self.doubts.count - shown.count) more" : ""
         let commands = shown.map { self.settling($0) }.joined(separator: "; ")
-        return "run \(self.run) of '\(self.runbook)' has ended and left in doubt what became of \(places)\(more); "
-            + "look there, then say what you found: \(commands)"
+        return "run \(self.run) of '\(self.runbook)' ended with the result of \(places)\(more) in doubt; check "
+            + "whether the command took effect, then record that: \(commands)"
     }
 
     private func settling(_ doubt: RunMachine.Doubt) -> String {
         let isOneOfSeveral = self.doubts.count { $0.step == doubt.step } > 1
         let target = isOneOfSeveral ? doubt.target.map { " --target \($0)" } ?? "" : ""
-        return "selfheal settle \(self.run) \(doubt.step)\(target) --happened (or --not-happened) --because \"…\""
+        return "selfheal settle \(self.run) \(doubt.step)\(target) --happened (or --not-happened) --reason \"…\""
     }
 }
 

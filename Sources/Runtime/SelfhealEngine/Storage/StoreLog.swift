@@ -134,7 +134,7 @@ extension RunStore {
             }
             return binding
         } catch let error as JSONError {
-            throw ReplayError("the plan of run \(run) is damaged: \(error)")
+            throw ReplayError("the plan of run \(run) is corrupt: \(error)")
         } catch let error as DecodingError {
             throw ReplayError("the plan of run \(run) cannot be read: \(JSONDecoding.message(for: error))")
         }

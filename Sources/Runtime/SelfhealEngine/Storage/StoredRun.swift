@@ -51,7 +51,7 @@ package struct StoredRun: ReachableRun {
             endedAt = Instant(milliseconds: try await self.store.run(self.id.text).summary.updatedAt)
         }
         guard count > 0 else {
-            throw EngineError("run \(self.id) has not begun: 'selfheal resume \(self.id)' begins it")
+            throw EngineError("run \(self.id) has not started; start it with 'selfheal resume \(self.id)'")
         }
         var copy = machine
         _ = try copy.handle(event)

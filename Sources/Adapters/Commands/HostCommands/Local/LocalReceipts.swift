@@ -162,7 +162,7 @@ extension ReceiptReport {
                 receipt.seal(because: "launch")
                 ? .refused(
                     .notLaunched(
-                        "what starts commands on this machine has ended, or hangs on a mount that does not answer"
+                        "the supervisor of local commands has exited, or hangs on an unresponsive mount"
                     )
                 )
                 : .running(for: .zero)

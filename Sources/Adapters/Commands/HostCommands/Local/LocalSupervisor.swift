@@ -197,7 +197,7 @@ package final class LocalSupervisor: Sendable {
                 link?.source.cancel()
                 link = nil
             }
-            return "the supervisor of local commands does not listen: \(reason)"
+            return "the supervisor of local commands does not accept requests: \(reason)"
         }
     }
 

@@ -167,7 +167,7 @@ private final class LocalShell: Sendable {
             return
         }
         guard let session = await self.session(within: grace) else {
-            self.tell(.broken(reason: "the local shell was not seen to start before \(what)"), isEnding: true)
+            self.tell(.broken(reason: "the start of the local shell was not confirmed before \(what)"), isEnding: true)
             return
         }
         for signal in [SIGTERM, SIGKILL] {
@@ -178,7 +178,7 @@ private final class LocalShell: Sendable {
             }
         }
         self.tell(
-            .broken(reason: "the local shell did not end after \(what); what it started may still run"),
+            .broken(reason: "the local shell did not exit after \(what); its child processes may still be running"),
             isEnding: true
         )
     }

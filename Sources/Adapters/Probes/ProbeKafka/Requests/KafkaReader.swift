@@ -64,12 +64,12 @@ struct KafkaReader {
                 return Int(value)
             }
         }
-        throw KafkaWireError(message: "a number of variable length that does not end")
+        throw KafkaWireError(message: "an unterminated variable-length integer")
     }
 
     private mutating func readNumber(bytes count: Int) throws(KafkaWireError) -> UInt64 {
         guard self.remaining >= count else {
-            throw KafkaWireError(message: "\(count) bytes wanted where \(self.remaining) are left")
+            throw KafkaWireError(message: "expected \(count) bytes, but only \(self.remaining) are left")
         }
         var value: UInt64 = 0
         for index in self.position..<self.position + count { value = value << 8 | UInt64(self.bytes[index]) }
@@ -81,7 +81,7 @@ struct KafkaReader {
 
     mutating func readString() throws(KafkaWireError) -> String {
         guard let text = try self.readNullableString() else {
-            throw KafkaWireError(message: "no text where one must be")
+            throw KafkaWireError(message: "a required string is null")
         }
         return text
     }
@@ -90,11 +90,11 @@ struct KafkaReader {
         let length = self.isFlexible ? try self.readUnsigned() - 1 : Int(try self.readInt16())
         if length == -1 { return nil }
         guard length >= 0, length <= self.remaining else {
-            throw KafkaWireError(message: "a text of \(length) bytes where \(self.remaining) are left")
+            throw KafkaWireError(message: "a string of \(length) bytes, but only \(self.remaining) are left")
         }
         let end = self.position + length
         guard let text = String(validating: self.bytes[self.position..<end], as: UTF8.self) else {
-            throw KafkaWireError(message: "a text that is not UTF-8")
+            throw KafkaWireError(message: "a string is not valid UTF-8")
         }
         self.position = end
         return text
@@ -118,7 +118,7 @@ struct KafkaReader {
     /// What may be long and is of no use here, such as a member's assignment.
     mutating func skip(_ count: Int) throws(KafkaWireError) {
         guard count >= 0, count <= self.remaining else {
-            throw KafkaWireError(message: "\(count) bytes to pass over where \(self.remaining) are left")
+            throw KafkaWireError(message: "cannot skip \(count) bytes, because only \(self.remaining) are left")
         }
         self.position += count
     }
@@ -143,7 +143,7 @@ struct KafkaReader {
     ) throws(KafkaWireError) -> [Element] {
         let count = try self.readCount(ofAtLeast: least) ?? 0
         guard count <= limit else {
-            throw KafkaWireError(message: "a list of \(count), more than the \(limit) that are taken")
+            throw KafkaWireError(message: "a list of \(count) elements; the limit is \(limit)")
         }
         var elements: [Element] = []
         for _ in 0..<count { elements.append(try read(&self)) }

@@ -64,7 +64,7 @@ extension KafkaConnection {
         guard greeting.error == .none else {
             let known = greeting.mechanisms.prefix(10).map { String($0.prefix(40)) }.joined(separator: ", ")
             throw self.problem(
-                .login("\(greeting.error): the listener takes \(known.isEmpty ? "none" : known)"),
+                .login("\(greeting.error): the listener supports \(known.isEmpty ? "no mechanism" : known)"),
                 Self.action
             )
         }
