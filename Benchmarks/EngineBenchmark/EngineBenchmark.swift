@@ -9,7 +9,7 @@ import Glibc
 @main
 enum EngineBenchmark {
     private static let usage = """
-        usage: EngineBenchmark steps seq STEPS [FOLDER]        one run of STEPS steps, one after the other
+        usage: EngineBenchmark steps seq STEPS [FOLDER]        one run of STEPS steps, one at a time
                EngineBenchmark steps conc RUNS STEPS [FOLDER]  RUNS runs at once, of STEPS steps each
                EngineBenchmark steps wide TARGETS STEPS [FOLDER]
                                                                one run of STEPS steps, on TARGETS nodes each

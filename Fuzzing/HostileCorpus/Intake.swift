@@ -42,7 +42,7 @@ package enum Intake {
 
     private static func show(_ diagnostics: [Diagnostic], of file: SourceFile) {
         for diagnostic in diagnostics {
-            precondition(!diagnostic.message.isEmpty, "a diagnostic says nothing")
+            precondition(!diagnostic.message.isEmpty, "a diagnostic does not respond")
             for span in [diagnostic.span] + diagnostic.notes.compactMap(\.span) where span.path == file.path {
                 precondition(span.end.offset <= file.utf8.count, "\(diagnostic.code) points behind the end of the file")
                 precondition(span.start.line <= file.lineCount, "\(diagnostic.code) points at a line that is not there")

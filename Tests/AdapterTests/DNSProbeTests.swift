@@ -47,7 +47,7 @@ import Testing
 
             let gone = try await Self.look("gone.example", of: server)
             #expect(gone["answered"] == .bool(true) && gone["addresses"] == .strings([]), "\(gone)")
-            #expect(gone["problem"] == .string("there is no name 'gone.example'"))
+            #expect(gone["problem"] == .string("the name 'gone.example' does not exist"))
 
             // It has nobody whom it could ask.
             let other = try await Self.look("elsewhere.test", of: server)
@@ -129,8 +129,8 @@ import Testing
             #expect(facts["answered"] == nil && facts.problemText.contains("no name"), "\(facts)")
         }
         let lost = try await Self.look("a.example", of: nil)
-        #expect(lost["answered"] == nil && lost.problemText.contains("'/dev/null' names no server"), "\(lost)")
+        #expect(lost["answered"] == nil && lost.problemText.contains("'/dev/null' lists no name server"), "\(lost)")
         let odd = try await Self.look("a.example", of: "a b")
-        #expect(odd.problemText.contains("no address of a name server"), "\(odd)")
+        #expect(odd.problemText.contains("not a valid name server address"), "\(odd)")
     }
 }

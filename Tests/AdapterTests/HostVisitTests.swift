@@ -61,7 +61,7 @@ import Testing
         let host = try await self.visit(try self.node(server))
         #expect(host.grade == .fine, "\(host)")
         #expect(host.marks.count == HostCheck.allCases.count)
-        #expect(host.marks[.receipts]?.word == "to come")
+        #expect(host.marks[.receipts]?.word == "not yet")
         #expect(try FileManager.default.contentsOfDirectory(atPath: home.path).isEmpty)
     }
 
@@ -70,7 +70,7 @@ import Testing
         let host = try await self.visit(try self.node(server, port: try TestServer.freePort()))
         #expect(self.stop(host) == .tcp)
         #expect(host.marks[.name]?.word == "ok")
-        #expect(host.findings.first?.cure?.contains("sshd runs there") == true, "\(host)")
+        #expect(host.findings.first?.cure?.contains("sshd is running there") == true, "\(host)")
     }
 
     @Test func `a name that nobody knows stops at the name`() async throws {
@@ -86,7 +86,7 @@ import Testing
         let host = try await self.visit(try self.node(server, hostKey: "stranger"))
         #expect(self.stop(host) == .key)
         #expect(host.marks[.tcp]?.word == "ok" && host.marks[.login] == nil)
-        #expect(host.findings.first?.says.contains("another host key") == true, "\(host)")
+        #expect(host.findings.first?.says.contains("differs from the pinned one") == true, "\(host)")
     }
 
     @Test func `a key that is not let in stops at the login`() async throws {

@@ -100,7 +100,7 @@ import Testing
                 Issue.record("no problem is named")
                 continue
             }
-            #expect(problem.contains("the configuration says 'c9'"))
+            #expect(problem.contains("the configuration expects 'c9'"))
         }
     }
 

@@ -264,7 +264,7 @@ import Testing
             Issue.record("\(held)")
             return
         }
-        #expect(reason.contains("hangs on a mount"))
+        #expect(reason.contains("hangs on an unresponsive mount"))
         let next = await engine.run(machine.act(["true"], as: "run.step.here.3.0"), on: nil) { _ in }
         #expect(next.ending == .exited(status: 0))
     }

@@ -113,7 +113,7 @@ import Testing
             Issue.record("nobody can know that it is gone")
             return
         }
-        #expect(reason.contains("told to stop") && reason.contains("nobody could confirm that it is gone"))
+        #expect(reason.contains("signalled to stop") && reason.contains("its exit could not be confirmed"))
         #expect(kill(pid, 0) == 0)
     }
 
@@ -149,6 +149,6 @@ import Testing
             Issue.record("nobody could ask the host")
             return
         }
-        #expect(reason.contains("could not be asked in time"))
+        #expect(reason.contains("could not be queried in time"))
     }
 }

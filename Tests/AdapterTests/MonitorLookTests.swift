@@ -78,7 +78,7 @@ import Testing
             #expect(well["serving"] == .bool(true) && well["health"] == .string("up"), "\(well)")
             let busy = try await Self.observe(node, by: [Self.page("/busy")])
             #expect(busy["serving"] == .bool(false) && busy["health"] == .string("down"), "\(busy)")
-            #expect(busy["problem"] == .string("it answers with status 503"))
+            #expect(busy["problem"] == .string("it responded with status 503"))
             let rule = "result.status == 503 && result.body == 'lag=90'"
             let meant = try await Self.observe(node, by: [Self.page("/busy", healthy: rule)])
             #expect(meant["serving"] == .bool(true), "\(meant)")
@@ -94,7 +94,7 @@ import Testing
             let monitors = [socket, try Self.page("/well/here", name: "well"), try Self.page("/busy", name: "busy")]
             let facts = try await Self.observe(node, by: monitors)
             #expect(facts["serving"] == .bool(false) && facts["answered"] == .bool(true))
-            #expect(facts["problem"] == .string("busy: it answers with status 503"))
+            #expect(facts["problem"] == .string("busy: it responded with status 503"))
             let up = try await Self.observe(node, by: Array(monitors.prefix(2)))
             #expect(up["serving"] == .bool(true) && up["problem"] == .string(""))
         }

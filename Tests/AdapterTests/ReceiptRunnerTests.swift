@@ -114,7 +114,7 @@ import Testing
     @Test func `where nothing was ever started there is nothing to ask for`() async throws {
         let place = try Place()
         let report = try await place.engine().inquire(place.act(), on: nil)
-        #expect(report.ending == .notSent(reason: "nothing had ever been started there"))
+        #expect(report.ending == .notSent(reason: "no command was ever started there"))
         #expect(!FileManager.default.fileExists(atPath: place.receipts))
     }
 
@@ -260,7 +260,7 @@ import Testing
             Issue.record("\(next)")
             return
         }
-        #expect(reason.contains("begun anew"))
+        #expect(reason.contains("recreated"))
         #expect(place.count == 2)
     }
 
@@ -318,7 +318,7 @@ import Testing
             Issue.record("an engine that was overtaken can stop nothing")
             return
         }
-        #expect(reason.contains("told to stop"))
+        #expect(reason.contains("signalled to stop"))
         async let end = young.inquire(act, on: nil)
         await young.stop(act.effect)
         #expect(await end.ending == .stopped)

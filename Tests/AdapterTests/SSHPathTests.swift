@@ -117,7 +117,7 @@ import Testing
                 continue
             }
         }
-        #expect(try await host.doctor().contains("its login runs no commands"))
+        #expect(try await host.doctor().contains("the login cannot run commands"))
     }
 
     @Test func `more output than the connection keeps does not hide the exit status`() async throws {

@@ -204,7 +204,7 @@ import Testing
             }
             for facts in try await Self.look(wish, .init(encryption: .init())) {
                 #expect(facts["answered"] == nil && facts["serving"] == nil, "\(facts)")
-                #expect(facts.problemText.contains("is not who it should be"), "\(facts)")
+                #expect(facts.problemText.contains("failed certificate verification"), "\(facts)")
             }
             // Asked in the clear, it says what it speaks.
             for facts in try await Self.look(wish, .init()) {
@@ -260,13 +260,13 @@ import Testing
         let wrong = try await problem(wish, .scramSHA256)
         #expect(wrong.contains("SASL_AUTHENTICATION_FAILED: no such user, or another password"), "\(wrong)")
         let other = try await problem(wish, .plain)
-        #expect(other.contains("UNSUPPORTED_SASL_MECHANISM: the listener takes SCRAM-SHA-256"), "\(other)")
+        #expect(other.contains("UNSUPPORTED_SASL_MECHANISM: the listener supports SCRAM-SHA-256"), "\(other)")
         wish.forged = true
         let forged = try await problem(wish, .scramSHA256)
-        #expect(forged.contains("the broker cannot prove that it knows the password"), "\(forged)")
+        #expect(forged.contains("the broker's SCRAM signature is invalid"), "\(forged)")
         wish.iterations = 1
         let cheap = try await problem(wish, .scramSHA256)
-        #expect(cheap.contains("in a way that would not keep it"), "\(cheap)")
+        #expect(cheap.contains("invalid or unsafe"), "\(cheap)")
         let login = RunPlan.KafkaAccess.Login(.plain, user: "a", password: .variable("NOBODY_HAS_SET_THIS"))
         let missing = try #require(try await Self.look(Wish(), .init(login: login)).first)
         #expect(missing.problemText.contains("NOBODY_HAS_SET_THIS"), "\(missing)")

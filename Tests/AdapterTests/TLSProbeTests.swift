@@ -136,7 +136,7 @@ import Testing
     @Test(arguments: ["", "127.0.0.1", "127.0.0.1:0", "a b:1", "a/b:1", "2001:db8::1:443", "a:+1", "user@a:1"])
     func `an address that is none is not asked`(address: String) async throws {
         let facts = try await ProbeBench.look(.tls(TLSProbeSpec(address: address, port: nil, name: nil)))
-        #expect(facts["answered"] == nil && facts.problemText.contains("no host with a port"), "\(facts)")
+        #expect(facts["answered"] == nil && facts.problemText.contains("not a host and port"), "\(facts)")
     }
 
     @Test func `days left are whole days, and below zero when it is over`() {

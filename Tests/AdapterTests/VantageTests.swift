@@ -31,6 +31,6 @@ import Testing
         await client.shutDown()
         await prober.shutdown()
         #expect(facts["serving"] == nil && facts["health"] == nil, "\(facts)")
-        #expect(facts.problemText.hasSuffix("; it takes connections and does not answer"), "\(facts)")
+        #expect(facts.problemText.hasSuffix("; it accepts connections but does not respond"), "\(facts)")
     }
 }

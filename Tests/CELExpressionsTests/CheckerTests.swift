@@ -123,7 +123,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "numbers + ['a']",
             at: "numbers + ['a']",
             "'+' cannot be applied to list(int) and list(string)",
-            help: "make both sides one type"
+            help: "give both sides the same type"
         ),
         Mistake("size(ensembel) > 1", at: "ensembel", "unknown name 'ensembel'", help: "did you mean 'ensemble'?"),
         Mistake(
@@ -131,7 +131,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             at: "nothing_like_it",
             "unknown name 'nothing_like_it'",
             help:
-                "the names here are anything, count, ensemble, flags, limit, node, now, numbers, ports, ratio, results, steps, …"
+                "available names: anything, count, ensemble, flags, limit, node, now, numbers, ports, ratio, results, steps, …"
         ),
         Mistake("size > 1", at: "size", "unknown name 'size'", help: "it is a function; write size(…)"),
         Mistake("quorum > 1", at: "quorum", "unknown name 'quorum'", help: "it is a function; write quorum(…)"),
@@ -208,7 +208,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         Mistake(
             "filter(ensemble)",
             at: "filter",
-            "'filter' is called on a list",
+            "'filter' must be called on a list",
             help: "write list.filter(x, …)"
         ),
         Mistake("quorum()", at: "quorum", "'quorum' takes 1 argument, not 0"),
@@ -257,13 +257,13 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "node == 'zk1'",
             at: "node == 'zk1'",
             "node and string are never equal",
-            help: "name a field of it, such as 'name'"
+            help: "select one of its fields, such as 'name'"
         ),
         Mistake(
             "numbers < numbers",
             at: "numbers < numbers",
             "'<' cannot compare list(int) and list(int)",
-            help: "make both sides one type"
+            help: "give both sides the same type"
         ),
         Mistake(
             "'a' in text",
@@ -277,14 +277,14 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "true && ensemble",
             at: "ensemble",
             "'&&' needs bool, but 'ensemble' is list(node)",
-            help: "write size(…) > 0 to ask whether there is anything in it"
+            help: "write size(…) > 0 to check that it is not empty"
         ),
         Mistake("count ? 1 : 2", at: "count", "'?' needs bool, but 'count' is int", help: "compare it with a number"),
         Mistake(
             "true ? 1 : 'a'",
             at: "1 : 'a'",
             "the two sides of ':' are int and string",
-            help: "make them one type, or write dyn(…) around one"
+            help: "give both the same type, or wrap one in dyn(…)"
         ),
         Mistake("-text", at: "-text", "'-' needs int or double, but 'text' is string"),
         Mistake("count.filter(x, x)", at: "count", "'filter' needs a list, but 'count' is int"),
@@ -297,8 +297,8 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         Mistake(
             "ensemble.sortBy(n, n)",
             at: "n",
-            "'n' is node, which has no order",
-            help: "sort by a number, a text, a duration or a moment"
+            "'n' is node, which cannot be sorted",
+            help: "sort by a number, a string, a duration or a timestamp"
         ),
         Mistake(
             "{node: 1}",
@@ -363,6 +363,6 @@ struct Mistake: Sendable, CustomTestStringConvertible {
     func `a name is suggested only when it is close`(known: String, written: String, isSuggested: Bool) throws {
         let expression = try #require(CELExpression.parse(written).0)
         let (_, problems) = expression.check(in: CELEnvironment(variables: [known: .int]))
-        #expect(problems.first?.help == (isSuggested ? "did you mean '\(known)'?" : "the names here are \(known)"))
+        #expect(problems.first?.help == (isSuggested ? "did you mean '\(known)'?" : "available names: \(known)"))
     }
 }

@@ -117,6 +117,6 @@ import Testing
 
     @Test func `a unit behind a number is answered with a duration`() {
         #expect(CELExpression.parse("30s").1.first?.help == "write duration('30s')")
-        #expect(CELExpression.parse("30x").1.first?.help == "write digits alone, or a name that begins with a letter")
+        #expect(CELExpression.parse("30x").1.first?.help == "write only digits, or a name that begins with a letter")
     }
 }

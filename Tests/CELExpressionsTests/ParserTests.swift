@@ -10,7 +10,7 @@ import Testing
         Mistake("  // nothing", at: "  // nothing", "the expression is empty"),
         Mistake("1 +", at: "+", "the expression ends too early"),
         Mistake("a && ", at: "&&", "the expression ends too early"),
-        Mistake("* 2", at: "*", "unexpected '*'", help: "a value, a name or '(' can stand here"),
+        Mistake("* 2", at: "*", "unexpected '*'", help: "expected a value, a name or '('"),
         Mistake("(1 + 2", at: "(", "'(' is never closed"),
         Mistake("[1, 2", at: "[", "'[' is never closed"),
         Mistake("{'a': 1", at: "{", "'{' is never closed"),
@@ -27,7 +27,7 @@ import Testing
         Mistake("a.1", at: ".1", "unexpected '.1'"),
         Mistake("a.'b'", at: "'b'", "a field name is missing before ''b''"),
         Mistake("a.true", at: "true", "a field name is missing before 'true'"),
-        Mistake("in x", at: "in", "unexpected 'in'", help: "'in' stands between a value and a list"),
+        Mistake("in x", at: "in", "unexpected 'in'", help: "'in' needs a value on its left and a list on its right"),
         Mistake("for", at: "for", "'for' is a reserved word", help: "it cannot be the name of a value"),
         Mistake("`a`", at: "`a`", "'`a`' can only name a field"),
         Mistake(
@@ -49,13 +49,13 @@ import Testing
             "has(a)",
             at: "a",
             "'has' needs one field, such as has(a.b)",
-            help: "it tells whether a field or a key is there"
+            help: "'has' tests whether a field or key exists"
         ),
         Mistake(
             "has(a.b, c)",
             at: "a.b",
             "'has' needs one field, such as has(a.b)",
-            help: "it tells whether a field or a key is there"
+            help: "'has' tests whether a field or key exists"
         ),
         Mistake(
             "a.filter(x)",
@@ -81,7 +81,7 @@ import Testing
             "'sortBy' takes a variable and a key",
             help: "write .sortBy(x, …) and use x for the element"
         ),
-        Mistake("größe", at: "öß", "unexpected 'öß'", help: "names have letters from a to z, digits and _"),
+        Mistake("größe", at: "öß", "unexpected 'öß'", help: "a name may contain the letters a to z, digits and _"),
     ]
 
     @Test(arguments: mistakes)

@@ -68,7 +68,7 @@ import Testing
     @Test func `a shell that ended in order without our greeting ran nothing of ours`() {
         let report = self.parse(Array("This account is not available.\n".utf8), exitStatus: 1)
         #expect(report.answer == .refused(.unsupportedShell("This account is not available.")))
-        #expect(self.parse([], exitStatus: 127).answer == .refused(.unsupportedShell("nothing but exit status 127")))
+        #expect(self.parse([], exitStatus: 127).answer == .refused(.unsupportedShell("no output, exit status 127")))
     }
 
     @Test func `a command cannot forge an answer without the nonce`() {
@@ -160,6 +160,6 @@ import Testing
     @Test func `a line without end is not waited for`() {
         var parser = ReceiptAnswerParser(nonce: Self.nonce)
         _ = parser.consume(Self.frames(["@hello 1\n", "@"]) + Array(repeating: 65, count: 10_000))
-        #expect(parser.finish(exitStatus: 0).answer == .doubt(.unreadable("a line without end")))
+        #expect(parser.finish(exitStatus: 0).answer == .doubt(.unreadable("a line is too long")))
     }
 }

@@ -135,7 +135,7 @@ import Testing
         let second = try ControlClient.connect(path: place.path)
         let error = await controlError { _ = try await second.request([1], timeout: patience) }
         #expect(error?.code == .refused)
-        #expect(error?.message == "the engine serves 1 clients already; try again")
+        #expect(error?.message == "the engine already has 1 clients; try again")
         withExtendedLifetime(first) {}
         await server.stop()
     }

@@ -44,7 +44,7 @@ import Testing
             refused += (try? ZoneRules(name: "cut", file: Array(whole[..<length]))) == nil ? 1 : 0
         }
         #expect(refused > whole.count * 9 / 10)
-        #expect(Self.reason(Array(repeating: UInt8(ascii: "x"), count: 100)) == "it is no file of a time zone")
+        #expect(Self.reason(Array(repeating: UInt8(ascii: "x"), count: 100)) == "it is not a time zone file")
         #expect(Self.reason(Array(repeating: 0, count: ZoneRules.fileLimit + 1)) == "it is longer than 262144 bytes")
     }
 

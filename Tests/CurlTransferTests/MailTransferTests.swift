@@ -98,7 +98,7 @@ import Testing
             let untrusted = try await Self.failure(of: mail)
             #expect(untrusted.code == .tlsFailed)
             #expect(!untrusted.isRetriable)
-            #expect(untrusted.message.contains("not who it should be"))
+            #expect(untrusted.message.contains("failed certificate verification"))
         }
     }
 
@@ -120,7 +120,7 @@ import Testing
             mail.trustedAuthorities = "\(folder)/none.pem"
             let unreadable = try await Self.failure(of: mail)
             #expect(unreadable.code == .tlsFailed)
-            #expect(unreadable.message.contains("file of trusted authorities"))
+            #expect(unreadable.message.contains("CA file"))
         }
     }
 

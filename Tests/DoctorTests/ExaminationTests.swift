@@ -14,7 +14,7 @@ import Testing
         #expect(self.store(.missing(nearest: "/var/lib", isWritable: true)).findings.map(\.grade) == [.note])
         let locked = self.store(.missing(nearest: "/var/lib", isWritable: false))
         #expect(locked.findings.map(\.grade) == [.wrong])
-        #expect(locked.findings[0].says.contains("/var/lib is no folder"))
+        #expect(locked.findings[0].says.contains("/var/lib is not a writable directory"))
     }
 
     @Test func `a run that nobody drives is a problem, and one that an engine drives is not`() {
@@ -28,7 +28,7 @@ import Testing
     @Test func `what an ended run left in doubt is a problem until it is settled, and a freeze is mentioned`() {
         let doubtful = self.store(.there(schema: 1, runs: 4, unfinished: 0, inDoubt: 2))
         #expect(doubtful.findings.map(\.grade) == [.wrong])
-        #expect(doubtful.findings.first?.says == "2 runs have ended and left something in doubt")
+        #expect(doubtful.findings.first?.says == "2 runs have ended with a command in doubt")
         #expect(doubtful.summary.hasPrefix("schema 1, 4 runs, 2 in doubt, "))
         var facts = self.store(.there(schema: 1, runs: 4, unfinished: 0)).facts
         facts.freeze = "frozen by ada since noon: change 1234"
@@ -36,7 +36,9 @@ import Testing
     }
 
     @Test func `a store that is refused says why and what to do`() {
-        let finding = self.store(.refused("others may write in /var/lib/selfheal; run: chmod 700 '/var/lib/selfheal'"))
+        let finding = self.store(
+            .refused("/var/lib/selfheal is writable by other users; run: chmod 700 '/var/lib/selfheal'")
+        )
         #expect(finding.findings[0].says == "others may write in /var/lib/selfheal")
         #expect(finding.findings[0].cure == "run: chmod 700 '/var/lib/selfheal'")
     }

@@ -26,7 +26,7 @@ import Testing
         #expect(host.grade == .fine && host.findings.isEmpty)
         #expect(
             HostCheck.allCases.map { host.marks[$0]?.word } == [
-                "ok", "ok", "ok", "ok", "bash", "ok", "to come", "20 GiB", "ok",
+                "ok", "ok", "ok", "ok", "bash", "ok", "not yet", "20 GiB", "ok",
             ]
         )
     }
@@ -48,7 +48,12 @@ import Testing
         #expect(host.marks[.login] == nil && host.marks[.clock] == nil)
         #expect(
             host.findings == [
-                Finding("zk1", .wrong, "zk1 (10.0.0.1:22) presented another host key", cure: "compare with its console")
+                Finding(
+                    "zk1",
+                    .wrong,
+                    "zk1 (10.0.0.1:22) presented a host key",
+                    cure: "verify the new key on its console"
+                )
             ]
         )
     }
@@ -59,7 +64,7 @@ import Testing
         }
         #expect(shell.marks[.shell]?.grade == .wrong && shell.marks[.needs] == nil && shell.grade == .wrong)
         let setsid = self.finding {
-            $0.refusal = HostRefusal(.needs, "the host cannot keep receipts: setsid is not installed")
+            $0.refusal = HostRefusal(.needs, "the host cannot store receipts: setsid is not installed")
         }
         #expect(setsid.marks[.shell]?.word == "bash" && setsid.marks[.needs]?.grade == .wrong)
         #expect(setsid.marks[.receipts] == nil)
@@ -68,7 +73,7 @@ import Testing
     @Test func `a folder that cannot be written or made is wrong, with its place`() throws {
         let host = self.finding { $0.isWritable = false }
         #expect(host.marks[.receipts]?.grade == .wrong)
-        #expect(try #require(host.findings.first).says.contains("/root is no folder"))
+        #expect(try #require(host.findings.first).says.contains("/root is not a writable directory"))
     }
 
     @Test func `little room is wrong, and room that is not known is said to be unknown`() {
@@ -93,7 +98,7 @@ import Testing
     @Test func `a node that is only looked at is no problem`() {
         #expect(HostFinding(HostFacts(node: "x", visit: .noAccess)).grade == .note)
         let late = HostFinding(HostFacts(node: "x", visit: .notAsked(.seconds(60))))
-        #expect(late.grade == .unknown && late.findings.first?.says == "not asked: 1m were over")
+        #expect(late.grade == .unknown && late.findings.first?.says == "not checked: the timeout of 1m expired")
     }
 
     @Test func `bytes are told as a table needs them`() {

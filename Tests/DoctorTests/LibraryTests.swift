@@ -22,7 +22,7 @@ import Testing
         #expect(!old.says.contains("CVE-2023-48795"))
         #expect(
             old.cure
-                == "bring it to 0.10.6-0+deb12u3 or later: apt-get update && apt-get install --only-upgrade libssh-4"
+                == "upgrade it to 0.10.6-0+deb12u3 or later: apt-get update && apt-get install --only-upgrade libssh-4"
         )
         #expect(self.libssh("0.10.6", .debian(name: "libssh-4", revision: "0.10.6-0+deb12u3")).grade == .fine)
     }
@@ -31,7 +31,7 @@ import Testing
         let finding = self.libssh("0.10.6", .none(file: "/opt/lib/libssh.so.4"))
         #expect(finding.grade == .unknown)
         #expect(finding.says.contains("/opt/lib/libssh.so.4"))
-        #expect(self.libssh("0.10.6", .unknown(because: "dpkg-query is not there")).grade == .unknown)
+        #expect(self.libssh("0.10.6", .unknown(because: "dpkg-query is missing")).grade == .unknown)
     }
 
     @Test func `another distribution's revisions are not measured with Debian 12's`() {
@@ -58,7 +58,7 @@ import Testing
         )
         let finding = LibraryFinding(facts, on: .debian12).finding
         #expect(finding.grade == .note)
-        #expect(finding.says.contains("one connection alone"))
+        #expect(finding.says.contains("only one connection"))
         let old = LibraryFacts(.sqlite, version: "3.40.1", package: .debian(name: "libsqlite3-0", revision: "3.40.1-2"))
         #expect(LibraryFinding(old, on: .debian12).finding.grade == .wrong)
     }

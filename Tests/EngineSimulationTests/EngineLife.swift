@@ -87,7 +87,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
             self.world.claim(act, by: self.life)
         }
         guard act.repeating != .never else {
-            return CommandReport(.inDoubt(reason: "it leaves no receipt"))
+            return CommandReport(.inDoubt(reason: "the command leaves no receipt"))
         }
         let isSealed = self.world.state.withLock { state in
             if state.receipts[act.effect] == nil {
@@ -96,7 +96,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
             return state.receipts[act.effect] == .sealed
         }
         if isSealed {
-            return CommandReport(.notSent(reason: "it never began, and cannot any more"))
+            return CommandReport(.notSent(reason: "it never started, and can no longer start"))
         }
         return self.told(await self.awaitEnd(of: act) ?? broke)
     }

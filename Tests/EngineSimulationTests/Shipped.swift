@@ -14,7 +14,7 @@ import Testing
 /// The runbooks that we ship, each in a scenario that we ship.
 enum Shipped {
     static let stages = [
-        "broker_disk_full": "disk_full_reserve", "cascade_failure": "cascade_seed_timeline",
+        "broker_disk_full": "disk_full_reserve", "cascade_failure": "cascade",
         "consumer_lag": "consumers_stuck", "kraft_quorum_loss": "controllers_down", "multi_dc_failback": "failback",
         "multi_dc_failover": "failover_isolated", "restart_service": "member_down",
         "rolling_restart_kafka": "roll_brokers", "rolling_restart_zookeeper": "roll",

@@ -36,7 +36,7 @@ extension IntegrationTests {
             let runbook = "\(Selfheal.repository)/runbooks/zookeeper_quorum_loss.yaml"
             let proof = try await Selfheal.run("verify", "--memory", "1", runbook)
             #expect(proof.status == 1, "\(proof)")
-            #expect(proof.output.contains("its memory is used up; --memory allows more"), "\(proof)")
+            #expect(proof.output.contains("the memory limit was reached; raise it with --memory"), "\(proof)")
         }
 
         @Test func `a proof in JSON has the mistakes of a runbook that cannot be proved`() async throws {
@@ -63,10 +63,10 @@ extension IntegrationTests {
             try await Self.inFolder { folder in
                 let path = try Selfheal.write(text, "halting.yaml", in: folder)
                 let bare = try await Selfheal.run("verify", "--begin", "ensemble=up", path)
-                #expect(bare.status == 1 && bare.output.contains("no path decides an act of 'halt'"), "\(bare)")
+                #expect(bare.status == 1 && bare.output.contains("no path sends a command of 'halt'"), "\(bare)")
                 let assumed = try await Selfheal.run("verify", "--begin", "ensemble=up", "--prints", "zk2", path)
                 #expect(assumed.output.contains("✓ every step can be reached"), "\(assumed)")
-                #expect(assumed.output.contains("programs print nothing, 'zk2'"), "\(assumed)")
+                #expect(assumed.output.contains("command output is empty or 'zk2'"), "\(assumed)")
             }
         }
 
@@ -220,7 +220,7 @@ extension IntegrationTests {
         @Test func `public incidents are rehearsed in one table`() async throws {
             let table = try await Selfheal.run("incidents", "--only", "bitnami")
             #expect(table.status == 0, "\(table)")
-            for part in ["what unguarded automation did", "bitnami_32542_empty_majority", "data harmed"] {
+            for part in ["what unguarded automation did", "bitnami_32542_empty_majority", "data loss"] {
                 #expect(table.output.contains(part), "\(part): \(table.output)")
             }
             let json = try await Selfheal.run("incidents", "--only", "bitnami", "--format", "json")

@@ -135,7 +135,10 @@ extension IntegrationTests {
             let path = try Selfheal.write(text, "tell.yaml", in: folder)
             let check = try await Selfheal.run("check", "examples/selfheal.yaml", path)
             #expect(check.output.contains("\(path):3:19: warning[RB0530]: 'nobody' is empty"), "\(check)")
-            #expect(check.output.contains("\(path):6:34: error[RB0530]: nobody can be told by 'pager'"), "\(check)")
+            #expect(
+                check.output.contains("\(path):6:34: error[RB0530]: the configuration has no channel 'pager'"),
+                "\(check)"
+            )
         }
 
         @Test func `a configuration that is not one is refused with its place`() async throws {

@@ -231,16 +231,16 @@ extension IntegrationTests {
                 "serve", "--config", path, "--environment", "production", "--set", "watch.cooldown=1m",
             ])
             defer { daemon.signal(SIGKILL) }
-            try await daemon.says("watching 1 node of kafka every 7s")
+            try await daemon.says("monitoring 1 node of kafka every 7s")
             // It has looked twice by then, and waits for changes.
             try await daemon.writes("edge is down")
             let second = "cluster: { nodes: [{ name: edge, host: 127.0.0.1, port: 1, rak: a }] }\n"
             _ = try Selfheal.write(second, "nodes.yaml", in: self.folder)
             try await daemon.says("nodes.yaml:1:60: error[RB0102]")
-            try await daemon.writes("the earlier one is kept")
+            try await daemon.writes("the previous one stays in use")
             let third = "cluster: { nodes: [{ name: edge, host: 127.0.0.1, port: 1, rack: a }] }\n"
             _ = try Selfheal.write(third, "nodes.yaml", in: self.folder)
-            try await daemon.writes("the configuration was read again")
+            try await daemon.writes("the configuration was reloaded")
         }
     }
 }

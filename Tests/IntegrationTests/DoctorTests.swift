@@ -24,7 +24,7 @@ extension IntegrationTests {
             let before = self.lab.ledger
             let doctor = try await Selfheal.run("doctor", "--config", self.lab.configuration)
             #expect(doctor.status == 0, "\(doctor)")
-            #expect(doctor.output.contains("nothing is wrong"), "\(doctor)")
+            #expect(doctor.output.contains("no problems found"), "\(doctor)")
             for host in ["zk1", "zk2", "zk3", "kafka1", "kafka2", "kafka3"] {
                 #expect(doctor.output.contains("\(host) "), "\(doctor)")
             }
@@ -67,7 +67,7 @@ extension IntegrationTests {
             let doctor = try await Selfheal.run("doctor", "--config", configuration, "--format", "json")
             #expect(doctor.status == 1, "\(doctor)")
             #expect(doctor.output.contains("\"problems\": 3"), "\(doctor)")
-            for words in ["check that sshd runs there", "another host key", "NO_SUCH_VARIABLE"] {
+            for words in ["check that sshd is running there", "differs from the pinned one", "NO_SUCH_VARIABLE"] {
                 #expect(doctor.output.contains(words), "\(words)\n\(doctor)")
             }
             // Who only reads does without the channel.
@@ -157,7 +157,7 @@ extension IntegrationTests {
                 "\(second)"
             )
             let doctor = try await Selfheal.run("doctor", "--config", configuration)
-            #expect(doctor.status == 1 && doctor.output.contains("a run has not ended"), "\(doctor)")
+            #expect(doctor.status == 1 && doctor.output.contains("a run is unfinished"), "\(doctor)")
             let third = try Running(["run", runbook, "--anyway", "--config", configuration])
             try await third.says("waits for 1 of role:sre")
             let beside = try await Selfheal.run("doctor", "--config", configuration)

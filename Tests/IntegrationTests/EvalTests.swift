@@ -129,7 +129,7 @@ import Testing
         let path = try Selfheal.write("x: {type: int, value: many}\n", "wrong.yaml", in: Self.folder)
         let binding = try await Selfheal.run("eval", "--bindings", path, "x")
         #expect(binding.status == 1)
-        #expect(binding.complaint.contains("wrong.yaml:1:23: error[RB0311]: 'many' is no value of type int"))
+        #expect(binding.complaint.contains("wrong.yaml:1:23: error[RB0311]: 'many' is not a valid int"))
 
         let missing = try await Selfheal.run("eval", "--bindings", "\(Self.folder)/none.yaml", "1")
         #expect(missing.status == 1)

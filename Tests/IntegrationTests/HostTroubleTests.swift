@@ -107,7 +107,7 @@ extension IntegrationTests {
             #expect(run.complaint.contains("no command to restart 'solr' on kafka1"), "\(run)")
             #expect(
                 !FileManager.default.fileExists(atPath: "\(self.lab.folder)/store-no-service"),
-                "nothing was started"
+                "the run was not started"
             )
         }
 
@@ -119,7 +119,7 @@ extension IntegrationTests {
             let runbook = "\(Selfheal.repository)/runbooks/zookeeper_quorum_loss.yaml"
             let run = try await Selfheal.run("run", runbook, "--dry-run", "--config", configuration)
             #expect(run.status == 0, "\(run)")
-            #expect(run.output.contains("would do on zk2:"), "\(run)")
+            #expect(run.output.contains("would run on zk2:"), "\(run)")
             #expect(self.lab.ledger == before)
             #expect(
                 !FileManager.default.fileExists(atPath: "\(self.lab.folder)/store-dry"),
@@ -140,7 +140,7 @@ extension IntegrationTests {
                 """
             let runbook = try Selfheal.write(text, "stop_two.yaml", in: self.lab.folder)
             let run = try await Selfheal.run("run", runbook, "--dry-run", "--config", configuration)
-            #expect(run.output.contains("would do on zk1:") && run.output.contains("would refuse on zk2:"), "\(run)")
+            #expect(run.output.contains("would run on zk1:") && run.output.contains("would refuse on zk2:"), "\(run)")
             #expect(run.output.contains("without zk2 there would be no quorum"), "\(run)")
         }
 

@@ -64,7 +64,7 @@ extension IntegrationTests {
             let end = try await engine.end()
             #expect(end.status == 1, "\(end)")
             #expect(end.output.contains("cancelled"))
-            #expect(end.complaint.contains("nothing is in flight"))
+            #expect(end.complaint.contains("no command is running"))
         }
 
         @Test func `Ctrl-C during a command stops it on the host before the run ends`() async throws {
@@ -142,7 +142,7 @@ extension IntegrationTests {
             _ = try await engine.end()
             #expect(self.lives(pid), "a lost connection ends nothing")
             let next = try Running(["resume", "--config", configuration])
-            try await next.says("what became of it?")
+            try await next.says("checking its result")
             #expect(self.lives(pid))
             next.signal(SIGINT)
             let end = try await next.end()
@@ -212,7 +212,7 @@ extension IntegrationTests {
             let runs = try await Selfheal.run("runs", "--config", configuration)
             #expect(runs.output.contains("cancelled, in doubt"), "\(runs)")
             let next = try await Selfheal.run("run", runbook, "--config", configuration)
-            #expect(next.status == 2 && next.complaint.contains("left in doubt"), "\(next)")
+            #expect(next.status == 2 && next.complaint.contains("in doubt"), "\(next)")
             let settle = try await Selfheal.run(
                 ["settle", run, "stay", "--happened", "--comment", "I looked", "--config", configuration]
             )

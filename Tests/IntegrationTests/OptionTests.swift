@@ -10,8 +10,8 @@ import Testing
     private static let runbook = "runbooks/zookeeper_quorum_loss.yaml"
 
     @Test(arguments: [
-        (["--seed", "-1"], "-1"), (["--runs", "-1"], "'--runs -1' is no number from 1"),
-        (["--jobs", "-2", "--runs", "10"], "'--jobs -2' is no number from 1"),
+        (["--seed", "-1"], "-1"), (["--runs", "-1"], "--runs must be from 1"),
+        (["--jobs", "-2", "--runs", "10"], "--jobs must be from 1"),
     ])
     func `a number that cannot be is refused as a number`(words: [String], complaint: String) async throws {
         let outcome = try await Selfheal.run(["simulate", Self.runbook] + Self.scenario + words)

@@ -63,7 +63,7 @@ extension IntegrationTests {
                 #expect(text.status == 0, "\(text)")
                 #expect(text.output.contains("→ sends echo morning to this machine"), "\(text)")
                 #expect(text.output.contains("exit status 0, printed 'morning'"), "\(text)")
-                #expect(text.output.contains("the same decisions, in all of 4 records; it ends succeeded"), "\(text)")
+                #expect(text.output.contains("the same decisions in all 4 records; it ends succeeded"), "\(text)")
                 let json = try await Selfheal.run(words + ["--format", "json"])
                 let object = try JSONSerialization.jsonObject(with: Data(json.output.utf8)) as? [String: Any]
                 #expect(object?["same"] as? Bool == true)
@@ -77,19 +77,24 @@ extension IntegrationTests {
             try await Self.afterOneRun { folder, words in
                 let same = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml"])
                 #expect(same.status == 0, "\(same)")
-                #expect(same.output.contains("decides the same in all of 4 records; both end succeeded"), "\(same)")
+                #expect(
+                    same.output.contains("makes the same decisions in all 4 records; both end as succeeded"),
+                    "\(same)"
+                )
 
                 let slower = Self.runbook.replacingOccurrences(of: "pause: 1s", with: "pause: 3s")
                 let path = try Selfheal.write(slower, "slower.yaml", in: folder)
                 let parted = try await Selfheal.run(words + ["--with", path])
                 #expect(parted.status == 1, "\(parted)")
                 #expect(parted.output.contains("recorded  rest succeeded"), "\(parted)")
-                #expect(parted.output.contains("it ends succeeded; the recorded run ended succeeded"), "\(parted)")
+                #expect(parted.output.contains("it ends succeeded; the recorded run ended as succeeded"), "\(parted)")
 
                 let gap = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml", "--param", "word=evening"])
                 #expect(gap.status == 1, "\(gap)")
                 #expect(
-                    gap.output.contains("missing evidence at T+0s at say: how it ends: echo evening to this machine"),
+                    gap.output.contains(
+                        "no recorded result at T+0s at say: the result of echo evening to this machine"
+                    ),
                     "\(gap)"
                 )
             }
@@ -131,7 +136,7 @@ extension IntegrationTests {
             let name = try #require(runs?.first?["run"] as? String)
             let replay = try await Selfheal.run("replay", name, "--config", configuration)
             #expect(replay.status == 0, "\(replay)")
-            #expect(replay.output.contains("the run is still going on, at rest"), "\(replay)")
+            #expect(replay.output.contains("the run is still in progress, at rest"), "\(replay)")
             engine.signal(SIGINT)
             _ = try await engine.end()
         }

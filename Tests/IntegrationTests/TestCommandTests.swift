@@ -48,7 +48,7 @@ extension IntegrationTests {
                 _ = try Selfheal.write(Self.tests("failed"), "pause.test.yaml", in: folder)
                 let failed = try await Selfheal.run("test", "--junit", "\(folder)/report.xml", path)
                 #expect(failed.status == 1, "\(failed)")
-                #expect(failed.output.contains("expected the outcome failed, and it was succeeded"), "\(failed)")
+                #expect(failed.output.contains("expected the outcome failed, but it was succeeded"), "\(failed)")
                 let report = try String(contentsOfFile: "\(folder)/report.xml", encoding: .utf8)
                 #expect(report.contains("failures=\"1\""), "\(report)")
                 _ = try Selfheal.write(Self.tests("done"), "pause.test.yaml", in: folder)
@@ -82,7 +82,7 @@ extension IntegrationTests {
                 _ = try Selfheal.write(more, "pause.yaml", in: folder)
                 let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
                 let lenient = try await Selfheal.run("test", path)
-                #expect(lenient.status == 0 && lenient.output.contains("1 transition was never walked"), "\(lenient)")
+                #expect(lenient.status == 0 && lenient.output.contains("1 transition is not covered"), "\(lenient)")
                 let strict = try await Selfheal.run("test", "--strict", path)
                 #expect(strict.status == 1 && strict.output == lenient.output, "\(strict)")
                 let some = try await Selfheal.run("test", "--strict", "--only", "ends", path)
@@ -146,7 +146,7 @@ extension IntegrationTests {
         @Test func `many rehearsals show the distribution, the same each time`() async throws {
             let words = ["simulate", Self.runbook, "--scenario", Self.scenario, "--runs", "20"]
             let first = try await Selfheal.run(words)
-            #expect(first.status == 0 && first.output.contains("ended well    20 (100.0 %)"), "\(first)")
+            #expect(first.status == 0 && first.output.contains("successful    20 (100.0 %)"), "\(first)")
             #expect(first.output.contains("P50 ") && first.output.contains("P99 "), "\(first)")
             let second = try await Selfheal.run(words)
             #expect(second.output == first.output)

@@ -87,7 +87,7 @@ extension IntegrationTests {
             let configuration = try self.configure(watch: load, "recovery: { load_sensitive_recovery: {} }")
             let daemon = try self.serve(configuration)
             defer { daemon.signal(SIGKILL) }
-            try await daemon.writes("the load of the cluster is 100, above 80, and what would override that is 0")
+            try await daemon.writes("the cluster load is 100, above 80, and the override metric is 0")
             try await self.prometheus(answers: "kafka_healing_node_health_status%3D%3D0", with: "kafka1")
 
             try self.configure(watch: load, "recovery: { load_sensitive_recovery: { partition_threshold: 5 } }")
@@ -103,10 +103,10 @@ extension IntegrationTests {
                 """
             let second = try self.serve(try self.configure(watch: load, thresholds))
             defer { second.signal(SIGKILL) }
-            try await second.writes("the memory use of the fullest host is 95, above 90")
+            try await second.writes("the highest memory usage of a host is 95, above 90")
         }
 
-        @Test(arguments: [("", "10 are the most for one run"), ("touch: { per_run: 11 }", "ended succeeded")])
+        @Test(arguments: [("", "limit per run is 10"), ("touch: { per_run: 11 }", "ended succeeded")])
         func `what a trigger starts changes ten targets, unless more are allowed`(
             watch: String,
             end: String
@@ -129,10 +129,10 @@ extension IntegrationTests {
             try await daemon.writes("kafka1 is down")
             let limit = ["--config", configuration, "--set", "watch.touch.per_run=1"]
             let run = try await Selfheal.run(["run", "\(self.folder)/heal.yaml"] + limit)
-            #expect(run.status == 2 && run.complaint.contains("would not heed '--set watch.touch.per_run'"), "\(run)")
+            #expect(run.status == 2 && run.complaint.contains("would ignore '--set watch.touch.per_run'"), "\(run)")
 
             let freeze = ["freeze", "--because", "an edit went wrong", "--config", try self.configure("bad: [")]
-            #expect(try await Selfheal.run(freeze).complaint.contains("nothing was done"))
+            #expect(try await Selfheal.run(freeze).complaint.contains("no action taken"))
             #expect(try await Selfheal.run(freeze + ["--set", "store.folder=\(self.folder)/.selfheal"]).status == 0)
             try await daemon.writes("an edit went wrong")
         }
@@ -149,7 +149,7 @@ extension IntegrationTests {
             #expect(try !text("").contains(#""level":"info""#))
             #expect(try text(".1").count == full.count && text(".2") == "older")
             try self.configure()
-            try await daemon.writes("the configuration was read again")
+            try await daemon.writes("the configuration was reloaded")
         }
     }
 }

@@ -115,7 +115,9 @@ extension IntegrationTests {
                 brokers[0] = try await self.startBroker(1, ports)
                 try await daemon.writes("kafka1 is up", times: turn)
             }
-            try await daemon.writes("kafka1 flaps: it has changed more than 3 times within 10m; it counts as unknown")
+            try await daemon.writes(
+                "kafka1 is flapping: its health changed more than 3 times within 10m; its health counts as unknown"
+            )
             brokers[0].signal(SIGKILL)
             _ = try await brokers[0].end()
             try await daemon.writes("kafka1 is down", times: 3)
@@ -190,7 +192,7 @@ extension IntegrationTests {
                 try await Task.sleep(for: .milliseconds(50))
             }
             let why = try await Selfheal.run("why", "write_down", "--config", configuration)
-            #expect(why.output.contains("the limit of all together is 5"), "\(why)")
+            #expect(why.output.contains("the overall rate limit is 5"), "\(why)")
             #expect(lines().count == 5 && Set(lines()).count == 5, "\(lines())")
             #expect(self.notices.count <= 20, "\(self.notices.count) messages")
             let metrics = try await RawClient.get(port: port, "/metrics").text
@@ -249,8 +251,8 @@ extension IntegrationTests {
             let end = try await daemon.end()
             #expect(end.status == 3, "\(end)")
             #expect(end.complaint.contains("full"), "\(end)")
-            #expect(end.complaint.contains("the next 'selfheal serve' goes on"), "\(end)")
-            #expect(self.notices.contains { $0.contains("nothing can be written down any more") }, "\(self.notices)")
+            #expect(end.complaint.contains("the next 'selfheal serve' resumes"), "\(end)")
+            #expect(self.notices.contains { $0.contains("it cannot write to the store") }, "\(self.notices)")
             try FileManager.default.removeItem(atPath: filler)
             let next = try Running(["serve", runbook, "--config", configuration])
             try await next.writes("listening on 127.0.0.1")
@@ -306,14 +308,14 @@ extension IntegrationTests {
                 #expect(outcome.status == 0, "\(outcome)")
             }
             try await link("down")
-            try await daemon.writes(" of 3 nodes cannot be seen; nothing is started")
+            try await daemon.writes(" of 3 nodes are unreachable; no run will start")
             let why = try await Selfheal.run("why", "start_them", "--config", configuration)
             #expect(why.output.hasPrefix("start_them: unknown"), "\(why)")
             try await link("up")
-            try await daemon.writes("more than half of the nodes can be seen again")
+            try await daemon.writes("more than half of the nodes are reachable again")
             #expect(!daemon.output.contains("begins"), "\(daemon.output)")
-            try await self.heard("can be seen again")
-            #expect(self.notices.count { $0.contains("cannot be seen") } == 1, "\(self.notices)")
+            try await self.heard("are reachable again")
+            #expect(self.notices.count { $0.contains("is unreachable") } == 1, "\(self.notices)")
             #expect(self.notices.count == 2, "\(self.notices)")
             daemon.signal(SIGKILL)
             _ = try await daemon.end()

@@ -64,7 +64,7 @@ extension IntegrationTests {
             _ = try await first.end()
 
             let second = try Running(["serve", runbook, "--format", "json", "--config", configuration])
-            try await second.writes("run \(run) of 'start_brokers' is taken up again")
+            try await second.writes("run \(run) of 'start_brokers' resumed")
             try await second.writes("is down")
             #expect(self.lab.ledger.count == ledger, "nobody has agreed yet")
             let approval = try await Selfheal.run(
@@ -137,7 +137,7 @@ extension IntegrationTests {
             let serve = try await Selfheal.run("serve", runbook, "--config", configuration)
             #expect(serve.status == 2, "\(serve)")
             #expect(serve.complaint.contains("it has no 'triggers:'"), "\(serve)")
-            #expect(serve.complaint.contains("nothing is watched until that is mended"))
+            #expect(serve.complaint.contains("the daemon cannot start until this is fixed"))
         }
     }
 }

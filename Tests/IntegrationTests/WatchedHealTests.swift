@@ -80,7 +80,7 @@ extension IntegrationTests {
             try await self.stop([2], "fell_thrice")
             try await daemon.writes("start_it_again: refused: ")
             let why = try await Selfheal.run("why", "start_it_again", "--config", configuration)
-            #expect(why.output.contains("what keeps coming back needs a person"), "\(why)")
+            #expect(why.output.contains("an operator must find out why the problem keeps returning"), "\(why)")
             #expect(self.lab.ledger.dropFirst(before + 4) == ["kafka3 kafka stop"])
             #expect(try await self.runs(configuration).count == 2)
             try await self.end(daemon)
@@ -159,7 +159,7 @@ extension IntegrationTests {
             let run = try #require(try await self.runs(configuration).first)
 
             let second = try Running(["serve", runbook, "--config", configuration])
-            try await second.writes("run \(run) of 'start_slowly' is taken up again")
+            try await second.writes("run \(run) of 'start_slowly' resumed")
             #expect(FileManager.default.createFile(atPath: "\(marks).go", contents: nil))
             try await second.writes("run \(run) ended succeeded")
             try await second.writes("kafka1 is up")
@@ -187,7 +187,7 @@ extension IntegrationTests {
             let moments = starts.compactMap { $0.split(separator: " ").first.flatMap { Double($0) } }
             #expect(moments.count == 2 && moments[1] - moments[0] >= 3, "\(starts)")
             let notices = try String(contentsOfFile: "\(self.lab.folder)/notices.jsonl", encoding: .utf8)
-            #expect(notices.contains("conservative recovery") && notices.contains("is whole again"))
+            #expect(notices.contains("conservative recovery") && notices.contains("has recovered"))
             try await self.end(daemon)
         }
 

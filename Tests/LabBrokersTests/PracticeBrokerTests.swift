@@ -122,7 +122,7 @@ import Testing
         let twin = #expect(throws: BrokerRegistry.Refusal.self) {
             try LabBroker(self.setting(1, [1: KafkaListenerAddress(host: "127.0.0.1", port: other.port)]))
         }
-        #expect(twin?.description == "another process is the broker 1")
+        #expect(twin?.description == "another process is already running as broker 1")
         #expect(BrokerRegistry(folder: self.folder, brokers: [1, 2]).alive == [1])
         try #require(brokers[1]).stop()
         #expect(BrokerRegistry(folder: self.folder, brokers: [1, 2]).alive.isEmpty)

@@ -143,7 +143,7 @@ extension LabTests {
                 let error = await #expect(throws: LabError.self) {
                     try await cluster.breakNow(.member, members: ["zk9"])
                 }
-                #expect(error?.message == "there is no member 'zk9'; there are zk1, zk2, zk3")
+                #expect(error?.message == "unknown member 'zk9'; available: zk1, zk2, zk3")
                 await #expect(throws: LabError.self) {
                     try await cluster.breakNow(.member, members: [])
                 }
@@ -151,7 +151,7 @@ extension LabTests {
                 try await cluster.breakNow(.member, members: ["zk2"])
                 let history = try cluster.history()
                 #expect(history.map(\.hosts) == [["zk2"], ["zk2"]])
-                #expect(history.last?.acts == ["zk2 was down already"])
+                #expect(history.last?.acts == ["zk2 was already down"])
             }
         }
     }

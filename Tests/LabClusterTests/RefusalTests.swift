@@ -18,7 +18,7 @@ import Testing
         #expect(error?.code == .programMissing)
         #expect(
             error?.message
-                == "the practice cluster needs the program '/nowhere/java' and the program 'no-such-sshd' and "
+                == "the lab needs the program '/nowhere/java' and the program 'no-such-sshd' and "
                 + "'/nowhere/jars/zookeeper.jar'; install with: apt-get install --no-install-recommends "
                 + "default-jre-headless openssh-server zookeeper"
         )
@@ -48,7 +48,7 @@ import Testing
         let options = Lab.options
         try Files.write(options.folder, "")
         let error = await #expect(throws: LabError.self) { try await LabCluster.up(options) }
-        #expect(error?.message == "'\(options.folder)' is not a folder; choose another one")
+        #expect(error?.message == "'\(options.folder)' is not a directory; choose another one")
         try Files.remove(options.folder)
     }
 
@@ -57,7 +57,7 @@ import Testing
         let error = #expect(throws: LabError.self) { try LabCluster.open(folder) }
         #expect(
             error?.message
-                == "there is no practice cluster in '\(folder)'; start one with 'selfheal lab up --folder \(folder)'"
+                == "there is no lab in '\(folder)'; start one with 'selfheal lab up --folder \(folder)'"
         )
     }
 
@@ -65,8 +65,8 @@ import Testing
         ("relative/folder", 3, 3, "is not an absolute path"),
         ("/tmp/two words", 3, 3, "choose another one"),
         ("/tmp/../etc", 3, 3, "choose another one"),
-        ("/tmp/lab", 4, 3, "ask for 3 or 5 members"),
-        ("/tmp/lab", 3, 10, "ask for 0 to 9"),
+        ("/tmp/lab", 4, 3, "3 or 5 members"),
+        ("/tmp/lab", 3, 10, "be 0 to 9"),
     ])
     func `an impossible wish is refused`(folder: String, members: Int, brokers: Int, reason: String) async throws {
         var options = LabOptions(folder: folder, standInCommand: Lab.standIn)

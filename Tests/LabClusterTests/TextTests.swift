@@ -53,10 +53,10 @@ import Testing
                   - { name: you, unix_user: "ada", roles: [sre] }
                   - { name: dana, roles: [sre] }
                   - { name: lin, roles: [sre] }
-                security: { speak_for_others: true, requester_may_approve: true }   # anybody may approve for anybody: for practice alone
+                security: { speak_for_others: true, requester_may_approve: true }   # only for the lab
                 notifications: { channels: { oncall: { kind: file, path: "/tmp/lab/notices.jsonl" } } }
                 store: { folder: "/tmp/lab/store" }
-                # What 'selfheal serve RUNBOOK…' looks at and whom it asks; a real cluster is looked at less often.
+                # Settings for 'selfheal serve RUNBOOK…'. Probe a real cluster less often.
                 monitoring: { interval: 2s, timeout: 1500ms }
                 watch: { channels: [oncall], ask: { from: ["role:sre"] } }
 

@@ -52,9 +52,9 @@ import Testing
     }
 
     @Test(arguments: [
-        ("{}", "no label 'alertname'"), ("7", "no label 'alertname'"),
+        ("{}", "the label 'alertname'"), ("7", "the label 'alertname'"),
         (#"{"status":"pending","labels":{"alertname":"Down"}}"#, "'status' is neither"),
-        (#"{"labels":{"alertname":"Down","a":[]}}"#, "is no string"),
+        (#"{"labels":{"alertname":"Down","a":[]}}"#, "is not a string"),
         (#"{"labels":{"alertname":"Down","a":"\u0000"}}"#, "zero byte"),
         (#"{"labels":{"alertname":"Down"},"startsAt":"\u0000"}"#, "'startsAt'"),
         (#"{"labels":{"alertname":"Down","a":"\#(String(repeating: "x", count: 5_000))"}}"#, "longer than 4096"),

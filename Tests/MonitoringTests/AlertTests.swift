@@ -69,7 +69,7 @@ import Testing
         #expect(watching.launches.isEmpty)
         #expect(watching.answered.map(\.number) == [1, 2])
         #expect(watching.answered[0].text.contains("no label 'instance'"))
-        #expect(watching.answered[1].text.contains("its label 'count' is no value of 'count'"))
+        #expect(watching.answered[1].text.contains("its label 'count' is not valid for the parameter 'count'"))
         #expect(watching.told.count == 2)
     }
 
@@ -90,7 +90,7 @@ import Testing
         #expect(watching.launches.compactMap { $0.alert?.number } == [1, 2])
         #expect(watching.machine.waitingAlerts == 1)
         watching.end(1)
-        #expect(watching.launches.count == 2, "it rests")
+        #expect(watching.launches.count == 2, "cooldown")
         watching.wait(.minutes(2))
         #expect(watching.launches.compactMap { $0.alert?.number } == [1, 2, 3])
         // The second about the same within the hour is asked about.
@@ -107,7 +107,7 @@ import Testing
         watching.send(.alerted(alerts, at: watching.now))
         #expect(watching.launches.count == 5)
         #expect(watching.machine.waitingAlerts == 1_995)
-        #expect(watching.decision()?.reason.contains("the limit of all together is 5") == true)
+        #expect(watching.decision()?.reason.contains("the overall rate limit is 5") == true)
         #expect(watching.told.count == 1, "\(watching.told)")
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 10)

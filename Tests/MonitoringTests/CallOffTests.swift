@@ -51,7 +51,7 @@ import Testing
         // Of another broker, and so no answer to the second.
         watching.send(.alerted([Self.accepted(3, "Up", "a", at: watching.now)], at: watching.now))
         #expect(watching.answered.map(\.number) == [1, 3])
-        #expect(watching.answered.first?.text == "'alert: Up' called it off within 5m")
+        #expect(watching.answered.first?.text == "inhibited by 'alert: Up' within 5m")
         #expect(watching.launches.isEmpty)
         watching.wait(.minutes(1))
         #expect(watching.launches.compactMap { $0.alert?.number } == [2])
@@ -118,7 +118,7 @@ import Testing
         }
         watching.wait(.minutes(10))
         #expect(watching.launches.isEmpty)
-        #expect(watching.decision()?.reason.contains("'alert: Planned' called it off") == true)
+        #expect(watching.decision()?.reason.contains("inhibited by 'alert: Planned' ") == true)
         // Over, and there again: another time.
         watching.answer(Self.up, from: "n1")
         watching.wait(.minutes(1))

@@ -78,7 +78,7 @@ import Testing
             watching.wait(.minutes(2))
             #expect(watching.launches.count == (round == 3 ? 1 : 0))
             if round == 2 {
-                let text = "has come 2 times within 30m, and it takes 3"
+                let text = "was received 2 times within 30m, and the trigger needs 3"
                 #expect(watching.decision(on: "what_can_be_said")?.reason.contains(text) == true)
             }
             watching.answer(Self.up, from: "kafka1")
@@ -127,6 +127,6 @@ import Testing
             #expect(watching.launches.count == (number < 2 ? 0 : 1))
         }
         #expect(watching.answered.map(\.number) == [1, 3])
-        #expect(watching.answered.first?.text == "'alert: Down' has come 1 time within 5m, and it takes 2")
+        #expect(watching.answered.first?.text == "'alert: Down' was received 1 time within 5m, and the trigger needs 2")
     }
 }

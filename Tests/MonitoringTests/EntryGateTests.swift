@@ -71,7 +71,7 @@ import Testing
         let nobody = Watching.settings { $0.askFrom = [] }
         #expect(try Watching.plan().obstacleToWatching(nobody) == nil)
         #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(settings) == nil)
-        #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(nobody)?.contains("say whom") == true)
+        #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(nobody)?.contains("needs approvers") == true)
         // Such runbooks do not pass the checker; a plan may come from before it knew.
         var asking = try Watching.plan()
         asking.parameters = [PlanParameter(name: "depth", kind: .int, defaultValue: nil, description: nil)]

@@ -77,7 +77,7 @@ import Testing
         watching.answer(Self.down, from: "n3")
         watching.wait(.minutes(3))
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n2"), .string("n3")])
-        #expect(watching.notes.contains(.cleared(watching.run(1), "its condition does not hold of that any more")))
+        #expect(watching.notes.contains(.cleared(watching.run(1), "its condition is no longer true of that")))
         watching.end(1)
         watching.wait(.minutes(3))
         #expect(!watching.told.contains { $0.contains("still holds") })
@@ -111,7 +111,7 @@ import Testing
         var watching = Watching([try Self.plan(taking: 1)], down: ["n2"])
         watching.wait(.minutes(5))
         #expect(watching.launches.isEmpty)
-        #expect(watching.told.contains { $0.contains("what 'node' is cannot be told") }, "\(watching.told)")
+        #expect(watching.told.contains { $0.contains("the parameter 'node' is unknown") }, "\(watching.told)")
     }
 
     @Test func `who only observes tells what a run could change`() throws {

@@ -19,7 +19,7 @@ import Testing
 
     @Test func `more than that is said with the numbers, whoever came instead`() {
         let loss = InventoryLoss(from: self.names(1...10), to: self.names(1...7) + ["m1", "m2", "m3"])
-        #expect(loss?.text.hasPrefix("the configuration has lost 3 of its 10 nodes at once (n8, n9, n10)") == true)
+        #expect(loss?.text.hasPrefix("3 of 10 nodes were removed from the configuration at once (n8, n9, n10)") == true)
         #expect(InventoryLoss(from: self.names(1...3), to: []) != nil)
     }
 }

@@ -35,7 +35,7 @@ import Testing
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: 91.25)
         #expect(watching.launches.isEmpty)
-        #expect(watching.decision()?.reason.contains("the load of the cluster is 91.3, above 80") == true)
+        #expect(watching.decision()?.reason.contains("the cluster load is 91.3, above 80") == true)
         watching.send(.loadRead(LoadReading(["busy": .number(80), "full": .number(90)], at: watching.now)))
         #expect(watching.launches.count == 1)
     }
@@ -52,7 +52,7 @@ import Testing
         var watching = try Self.watching(unless: LoadRule.Reading(query: "bad", above: 0))
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: 95, critical: 0)
-        #expect(watching.decision()?.reason.contains("what would override that is 0, not above 0") == true)
+        #expect(watching.decision()?.reason.contains("the override metric is 0, not above 0") == true)
         self.wait(&watching, load: 95, critical: 3)
         #expect(watching.launches.count == 1)
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "done")
@@ -63,7 +63,7 @@ import Testing
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: nil)
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
-        #expect(watching.decision()?.reason.contains("cannot be told: timed out") == true)
+        #expect(watching.decision()?.reason.contains("could not be determined: timed out") == true)
     }
 
     @Test func `a runbook that was not rehearsed well asks first, and says why`() throws {
@@ -71,6 +71,6 @@ import Testing
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
-        #expect(watching.decision()?.reason.hasSuffix("people are asked first: its test 'a' fails") == true)
+        #expect(watching.decision()?.reason.hasSuffix("approval is needed first because its test 'a' fails") == true)
     }
 }

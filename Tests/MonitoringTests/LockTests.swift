@@ -46,7 +46,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["first"])
         #expect(watching.machine.waitingAlerts == 1)
         let reason = watching.decision(on: "second")?.reason ?? ""
-        #expect(reason.contains("run run-1 of 'first' has the lock 'cluster'"), "\(reason)")
+        #expect(reason.contains("run run-1 of 'first' holds the lock 'cluster'"), "\(reason)")
         #expect(watching.told.count == 1)
         watching.wait(.minutes(30))
         #expect(watching.told.count == 1)
@@ -80,7 +80,7 @@ import Testing
         watching.wait(.minutes(11))
         watching.send(.alerted([Self.alert(2, for: "quick")], at: watching.now))
         #expect(watching.launches.count == 2)
-        #expect(watching.decision(on: "quick")?.reason.contains("has the lock 'cluster'") == true)
+        #expect(watching.decision(on: "quick")?.reason.contains("holds the lock 'cluster'") == true)
     }
 
     @Test func `a run that a person asked for has its locks, too`() throws {

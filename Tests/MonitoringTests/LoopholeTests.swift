@@ -36,7 +36,7 @@ import Testing
 
     private static let freeze = Freeze(by: "ada", because: "change", since: Instant(milliseconds: 0))
 
-    @Test(arguments: [(["serving": Fact.bool(false)], "panic threshold"), (Watching.silence, "our own connection")])
+    @Test(arguments: [(["serving": Fact.bool(false)], "panic threshold"), (Watching.silence, "own network connection")])
     func `what waited before a restart is judged by the cluster as it is`(facts: [String: Fact], reason: String) throws
     {
         let watching = Watching([try Self.plan()], alerts: [Self.alert(1)], answers: ["n2": facts, "n3": facts])
@@ -54,7 +54,7 @@ import Testing
             watching.end(run, .failed)
         }
         #expect(watching.launches.count == 3)
-        #expect(watching.told.contains { $0.contains("in a row did not heal") })
+        #expect(watching.told.contains { $0.contains(" did not fix the problem") })
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 4)
     }
@@ -67,7 +67,7 @@ import Testing
         }
         var machine = watching.machine
         #expect(machine.admit("run-1") == nil)
-        #expect(machine.admit("run-2")?.contains("no more than 1") == true)
+        #expect(machine.admit("run-2")?.contains("triggered runs is 1") == true)
         _ = machine.handle(.alerted([Self.alert(3)], at: watching.now))
         _ = machine.handle(.runEnded("run-1", .succeeded, at: watching.now))
         #expect(machine.waitingAlerts == 1, "the place is kept for who was turned away")
@@ -147,7 +147,7 @@ import Testing
         var watching = Watching([try Self.plan()], alerts: [Self.alert(1)], freeze: Self.freeze)
         watching.reconfigure([])
         watching.reconfigure([])
-        #expect(watching.told.count { $0.hasPrefix("No runbook") } == 1)
+        #expect(watching.told.count { $0.hasPrefix("No loaded runbook") } == 1)
         watching.wait(span)
         watching.reconfigure([try Self.plan()])
         watching.send(.thawed(by: "ada", at: watching.now))
@@ -247,7 +247,7 @@ import Testing
         watching.send(.alerted((1...30).map { Self.alert($0) }, at: watching.now))
         watching.answer(["serving": .bool(false)], from: "n1")
         watching.wait(.minutes(2))
-        #expect(watching.told.contains { $0.hasPrefix("'other' does not start") })
+        #expect(watching.told.contains { $0.hasPrefix("'other' was not started") })
     }
 
     @Test func `a run in doubt is told once, and holds up no other`() throws {
@@ -301,7 +301,7 @@ import Testing
             watching.end(run, .failed)
         }
         machine = watching.machine
-        #expect(machine.admit("run-4")?.contains("in a row did not heal") == true)
+        #expect(machine.admit("run-4")?.contains(" did not fix the problem") == true)
     }
 
     @Test func `a label that is left out and its default are about the same`() throws {
@@ -363,7 +363,7 @@ import Testing
         watching.reconfigure([edited], settings: Watching.settings { $0.askFrom = [] })
         watching.send(.thawed(by: "ada", at: watching.now))
         watching.wait(.minutes(1))
-        #expect(watching.launches.isEmpty && watching.decision()?.reason.contains("nobody to ask") == true)
+        #expect(watching.launches.isEmpty && watching.decision()?.reason.contains("no approver is configured") == true)
         watching.reconfigure([edited])
         watching.wait(.minutes(1))
         #expect(watching.launches.count == 1)

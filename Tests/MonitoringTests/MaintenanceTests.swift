@@ -37,7 +37,7 @@ import Testing
         watching.wait(.minutes(30))
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.kind == .held)
-        let text = "maintenance until 1970-01-01 03:00 (UTC), "
+        let text = "maintenance window until 1970-01-01 03:00 (UTC), "
         #expect(watching.decision()?.reason.contains(text) == true)
         #expect(watching.decision()?.reason.hasSuffix(" more: new kernels") == true)
         #expect(watching.told.count == 1)
@@ -116,8 +116,8 @@ import Testing
         #expect(watching.told.count == 3)
         #expect(
             watching.told.first
-                == "Somebody watches: of 3 nodes there are 2 up, 1 down, 0 unknown. Triggered runs since the last such word: 0. "
-                + "The next one comes in 1h."
+                == "Heartbeat: monitoring 3 nodes (2 up, 1 down, 0 unknown). Triggered runs since the last heartbeat: 0. "
+                + "Next heartbeat in 1h."
         )
         watching.reconfigure([], settings: Watching.settings())
         watching.wait(.minutes(180))
@@ -152,7 +152,7 @@ import Testing
             watching.wait(.seconds(10))
         }
         #expect(watching.machine.flappingNodes == ["n2"])
-        let text = "n2 flaps: it has changed more than 4 times within 10m"
+        let text = "n2 is flapping: its health changed more than 4 times within 10m"
         #expect(watching.notes.filter { if case .flapping = $0 { true } else { false } } == [.flapping("n2", text)])
         #expect(watching.told.count == 1)
         watching.answer(Self.down, from: "n2")

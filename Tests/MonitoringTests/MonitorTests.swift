@@ -123,7 +123,7 @@ import Testing
         _ = Self.look(&machine, "socket", Self.up, at: 92)
         let decision = try #require(machine.decision(on: "heal"))
         #expect(decision.kind == .unknown)
-        #expect(decision.reason.contains("page: it last said something "), "\(decision.reason)")
+        #expect(decision.reason.contains("page: the last probe result is "), "\(decision.reason)")
     }
 
     @Test func `a monitor that is gone says nothing any more`() throws {

@@ -65,6 +65,6 @@ import Testing
         watching.reconfigure([try Watching.plan(trigger: "for: 1s")])
         watching.wait(.seconds(60))
         #expect(watching.launches.count == 1)
-        #expect(watching.decision()?.reason.contains("run-1 of it has not ended") == true)
+        #expect(watching.decision()?.reason.contains("run-1 is still in progress") == true)
     }
 }

@@ -45,7 +45,7 @@ import Testing
         #expect(watching.told.count == 1)
         let text = watching.told.first ?? ""
         #expect(
-            text.hasPrefix("Nobody can tell whether these must start, and so they do not: 'one' (whether "),
+            text.hasPrefix("These runbooks cannot start because their triggers cannot be evaluated: 'one' ("),
             "\(text)"
         )
         #expect(text.contains("'two' (whether ") && text.contains("timed out"), "\(text)")
@@ -67,7 +67,7 @@ import Testing
             watching.answer(Self.up, from: "n1", "n2", "n3")
             watching.wait(.seconds(20))
         }
-        #expect(!watching.told.contains { $0.hasPrefix("Nobody can tell") })
+        #expect(!watching.told.contains { $0.hasPrefix("These runbooks cannot") })
     }
 
     @Test func `a node that cannot be seen from the beginning is in the log`() {

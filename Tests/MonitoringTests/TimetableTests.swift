@@ -48,7 +48,7 @@ import Testing
             at: Self.minute(5)
         )
         #expect(
-            watching.machine.outlook(of: "tidy") == "'cron: */20 * * * *' (UTC) comes next at 1970-01-01 00:20, in 15m"
+            watching.machine.outlook(of: "tidy") == "'cron: */20 * * * *' (UTC) next fires at 1970-01-01 00:20, in 15m"
         )
         watching.wait(.minutes(14))
         #expect(watching.launches.isEmpty)
@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", 0, "'catch_up: skip' makes no run of it"), (", catch_up: once", 1, "'catch_up: once' makes one run of it"),
+        ("", 0, "'catch_up: skip' starts no run"), (", catch_up: once", 1, "'catch_up: once' starts one run"),
     ])
     func `what came while nobody watched is told, and started once if it says so`(
         rule: String,
@@ -80,7 +80,7 @@ import Testing
         #expect(watching.wishes.count == starts)
         #expect(watching.launches.count == starts)
         let text =
-            "'cron: 0 3 * * *' (UTC) came 3 times while nobody watched, the last one at 1970-01-04 03:00; \(words)"
+            "'cron: 0 3 * * *' (UTC) was due 3 times while the daemon was not running, last at 1970-01-04 03:00; \(words)"
         #expect(watching.notes == [.missed(runbook: "tidy", text)])
         #expect(watching.machine.outlook(of: "tidy")?.hasSuffix(text) == true)
         watching.wait(.minutes(60))
@@ -146,7 +146,7 @@ import Testing
         #expect(watching.launches.isEmpty)
         #expect(
             watching.machine.outlook(of: "tidy")
-                == "'cron: 0 1 * * *' never comes: the time zone Europe/Berlin cannot be read"
+                == "'cron: 0 1 * * *' never fires: the time zone Europe/Berlin cannot be loaded"
         )
     }
 
@@ -182,21 +182,21 @@ import Testing
             watching.wait(.seconds(60))
         }
         let cleared = watching.notes.filter { if case .cleared = $0 { true } else { false } }
-        #expect(cleared == [.cleared("run-1", "'nodes.exists(n, n.health == 'down')' does not hold any more")])
+        #expect(cleared == [.cleared("run-1", "'nodes.exists(n, n.health == 'down')' is no longer true")])
     }
 
     @Test(arguments: [
         (
             ["serving": Fact.bool(false), "answered": .bool(true), "problem": .string("")],
-            "it answers, and does not serve"
+            "it responds but is not serving"
         ),
         (
             ["serving": .bool(false), "answered": .bool(true), "mode": .string("looking")],
-            "it answers, and does not serve, mode looking"
+            "it responds but is not serving, mode looking"
         ),
         (["serving": .bool(false), "answered": .bool(false), "problem": .string("")], "connection refused"),
         (["serving": .bool(false), "problem": .string("no disk")], "no disk"),
-        (["serving": .bool(false)], "it does not serve"),
+        (["serving": .bool(false)], "it is not serving"),
     ])
     func `why a node is down is always said`(facts: [String: Fact], reason: String) {
         var watching = Watching([])

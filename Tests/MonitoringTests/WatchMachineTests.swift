@@ -96,7 +96,7 @@ import Testing
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.kind == .observed)
         #expect(watching.told.count == 1)
-        #expect(watching.told.first?.contains("It only observes") == true)
+        #expect(watching.told.first?.contains("autonomy: observe") == true)
     }
 
     @Test func `people are asked before a run that needs them`() throws {
@@ -110,8 +110,8 @@ import Testing
             Issue.record("the first step asks nobody")
             return
         }
-        #expect(ask.message.text.contains("holds since 20s ago. Not serving: n1. Why you are asked:"))
-        #expect(watching.decision()?.reason.contains("people are asked first") == true)
+        #expect(ask.message.text.contains("has been true for 20s. Approval is needed because"))
+        #expect(watching.decision()?.reason.contains("approval is needed first") == true)
     }
 
     @Test func `where people must be asked and nobody is named, nothing starts and somebody is told`() throws {
@@ -185,7 +185,7 @@ import Testing
         watching.answer(Watching.silence, from: "n2", "n3", "n4")
         watching.wait(.minutes(10))
         #expect(watching.launches.isEmpty)
-        #expect(watching.told.filter { $0.contains("our own connection") }.count >= 1)
+        #expect(watching.told.filter { $0.contains("own network connection") }.count >= 1)
         #expect(watching.notes.contains(.blind(unseen: 3, of: 4)))
         let blind = watching.told.count
         watching.wait(.minutes(30))
@@ -262,7 +262,7 @@ import Testing
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(5))
         #expect(watching.launches.count == 1)
-        #expect(watching.decision()?.reason.contains("it rests for 15m") == true)
+        #expect(watching.decision()?.reason.contains("its cooldown of 15m") == true)
         watching.wait(.minutes(11))
         #expect(watching.launches.count == 2)
     }
@@ -278,7 +278,7 @@ import Testing
         watching.wait(.minutes(70))
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(5))
-        #expect(watching.decision()?.reason.contains("its limit is 1") == true)
+        #expect(watching.decision()?.reason.contains("its rate limit is 1") == true)
         watching.wait(.minutes(60))
         #expect(watching.launches.count == 2)
     }
@@ -292,7 +292,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["a", "b"])
         #expect(
             watching.decision(on: "c")?.reason.contains(
-                "triggered runs under way: 2 (run-1, run-2), and no more than 2"
+                "triggered runs is 2; in progress: 2 (run-1, run-2)"
             ) == true
         )
         watching.send(.runWaits(watching.run(1), true, at: watching.now))
@@ -319,7 +319,10 @@ import Testing
         watching.wait(.minutes(30))
         #expect(watching.launches.count == 1)
         #expect(watching.told.filter { $0.contains("still holds") }.count == 1)
-        #expect(watching.decision()?.reason.hasSuffix("it is not started again for that") == true)
+        #expect(
+            watching.decision()?.reason.hasSuffix("the runbook will not start again until the trigger has cleared")
+                == true
+        )
     }
 
     @Test func `what was decided at night is known in the morning, and the runs that have not ended`() throws {
@@ -385,6 +388,6 @@ import Testing
             watching.wait(.seconds(12))
         }
         #expect(watching.told.count < 40)
-        #expect(watching.told.contains { $0.contains("Not told before this, because there were too many") })
+        #expect(watching.told.contains { $0.contains("Earlier notifications suppressed by the rate limit") })
     }
 }

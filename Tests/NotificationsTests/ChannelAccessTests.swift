@@ -32,7 +32,7 @@ import Testing
             )
             #expect(report.isDelivered && report.attempts == 3)
             let refused = "nobody@example.org (550 5.1.1 no such mailbox), full@example.org (450 4.2.0 try again later)"
-            #expect(report.remark == "delivered in part: the server refused \(refused)")
+            #expect(report.remark == "partly delivered: the server refused \(refused)")
         }
         #expect(try [sink.next().to, sink.next().to] == [["ada@example.org"], ["grey@example.org"]])
     }

@@ -126,7 +126,7 @@ import Testing
             )
             #expect(report.isDelivered)
             #expect(
-                report.remark == "delivered in part: the server refused nobody@example.org (550 5.1.1 no such mailbox)"
+                report.remark == "partly delivered: the server refused nobody@example.org (550 5.1.1 no such mailbox)"
             )
         }
     }

@@ -68,7 +68,7 @@ import Testing
     @Test func `a rate limit beyond the longest wait fails at once and holds back no later notice`() async {
         let clock = ImmediateClock()
         let service = Self.service(["a": ListedChannel([Self.limited(5), Self.limited(116)])], clock)
-        let failure = "slow down; the rate limit lasts longer than the 120.0 seconds that a notice waits"
+        let failure = "slow down; the rate limit would delay the notification by more than 120.0 seconds"
         #expect(await service.deliver(.sample(), to: ["a"]).map(\.outcome) == [.failed(failure)])
         #expect(await service.deliver(.sample(), to: ["a"]).map(\.outcome) == [.delivered])
         #expect(clock.sleeps == [.seconds(5)])

@@ -158,7 +158,7 @@ import Testing
         let report = await self.ask(stage)
         #expect(report.answered == true && report.serving == nil && report.controller == nil)
         #expect(report.underReplicated == nil && report.offline == nil && report.brokers == nil)
-        #expect(report.problem?.contains("it counts the brokers 2, 3, and this broker 1, 2, 3") == true)
+        #expect(report.problem?.contains("it lists the brokers 2, 3, but this broker lists 1, 2, 3") == true)
     }
 
     @Test func `partitions on which two brokers disagree are unknown, and the rest is known`() async throws {
@@ -169,7 +169,7 @@ import Testing
         let report = await self.ask(stage)
         #expect(report.serving == true && report.controller == false)
         #expect(report.underReplicated == nil && report.offline == nil && report.atMinISR == nil)
-        #expect(report.problem?.contains("1 partitions under-replicated and 0 offline, and this broker 0") == true)
+        #expect(report.problem?.contains("1 under-replicated and 0 offline, while this broker reports 0") == true)
     }
 
     @Test func `a controller that others have replaced is not believed`() async throws {
@@ -179,7 +179,7 @@ import Testing
         stage.change { $0.controller = 3 }
         let report = await self.ask(stage, 2, [.metadata])
         #expect(report.controller == nil && report.serving == nil)
-        #expect(report.problem?.contains("its controller is 3, and this broker's 2") == true)
+        #expect(report.problem?.contains("its controller is 3, but this broker's is 2") == true)
     }
 
     @Test func `what a dead controller would have to confirm is unknown`() async throws {
@@ -236,11 +236,11 @@ import Testing
         )
         let other = await probe.ask([.metadata], using: self.prober)
         #expect(other.answered == true && other.serving == nil && other.controller == nil)
-        #expect(other.problem?.contains("it is the broker 1, and not 3") == true)
+        #expect(other.problem?.contains("it is broker 1, not broker 3") == true)
         // Behind an address that nobody advertises it is asked.
         probe.endpoint.address = "localhost"
         let hidden = await probe.ask([.metadata], using: self.prober)
-        #expect(hidden.serving == nil && hidden.problem?.contains("it is not the broker 3") == true)
+        #expect(hidden.serving == nil && hidden.problem?.contains("it is not broker 3") == true)
         probe.brokerID = 1
         #expect(await probe.ask([.metadata], using: self.prober).serving == true)
         stage.trouble(1, 32, .hangUp)
@@ -248,7 +248,7 @@ import Testing
         probe.clusterID = "c2"
         let foreign = await probe.ask([.metadata, .replication], using: self.prober)
         #expect(foreign.clusterID == "c1" && foreign.serving == nil && foreign.offline == nil)
-        #expect(foreign.problem?.contains("the configuration says 'c2'") == true)
+        #expect(foreign.problem?.contains("the configuration expects 'c2'") == true)
     }
 
     @Test func `without an id in the configuration the advertised address tells which broker it is`() async throws {

@@ -116,7 +116,7 @@ import Testing
         stage.trouble(1, 18, .hangUp)
         let report = await self.ask(stage.port(1))
         #expect(stage.asked(of: 1) == ["18v3", "18v0"])
-        #expect(report.answered == nil && report.problem?.contains("TLS or SASL") == true)
+        #expect(report.answered == nil && report.problem?.contains("TLS and SASL") == true)
     }
 
     @Test func `a broker without a version in common is unknown`() async throws {
@@ -125,7 +125,7 @@ import Testing
         stage.offer(1, [3: 13...15, 18: 0...4])
         let report = await self.ask(stage.port(1))
         #expect(report.answered == true && report.serving == nil && report.offline == nil)
-        #expect(report.problem?.contains("no version of it") == true)
+        #expect(report.problem?.contains("no version of this request") == true)
     }
 
     @Test func `another broker that is silent leaves the counts unknown and time for the answer`() async throws {

@@ -98,7 +98,7 @@ import Testing
         #expect(state.snapshots.map(\.name) == ["snapshot.100000003", "snapshot.0"])
         #expect(state.snapshots.map(\.check) == [.ends, .checksum])
         #expect(state.initializeMarkers == ["data", "log"])
-        #expect(state.notes == ["of snapshot.100000003 only the header and the end were checked"])
+        #expect(state.notes == ["only the header and the end of snapshot.100000003 were checked"])
     }
 
     @Test func `a preallocated log costs little time, wherever its data ends`() throws {
@@ -224,10 +224,10 @@ import Testing
                 "currentEpoch 0 is older than the last transaction 0x100000009",
                 { try $0.writeEpochs(current: "0", accepted: "1") }
             ),
-            ("currentEpoch holds no number", { try $0.writeEpochs(current: "x", accepted: "1") }),
-            ("acceptedEpoch holds no number", { try $0.writeEpochs(current: "1", accepted: "") }),
+            ("currentEpoch does not contain a number", { try $0.writeEpochs(current: "x", accepted: "1") }),
+            ("acceptedEpoch does not contain a number", { try $0.writeEpochs(current: "1", accepted: "") }),
             (
-                "no snapshot is whole; snapshot.0: the end is missing",
+                "no snapshot is valid; snapshot.0: the end is missing",
                 {
                     try $0.write("version-2/snapshot.0", Array(DiskWriter.snapshot().dropLast(2)))
                 }
@@ -259,7 +259,7 @@ import Testing
         try folder.write("version-2/snapshot.100000005", [1, 2, 3])
         let older = try self.state(folder)
         #expect(older.verdict == .intact)
-        #expect(older.notes == ["snapshot.100000005 is broken; a server would start from snapshot.0"])
+        #expect(older.notes == ["snapshot.100000005 is corrupt; a server would start from snapshot.0"])
 
         // The newest log was made and nothing written to it.
         try folder.write("version-2/log.10000000a", [])

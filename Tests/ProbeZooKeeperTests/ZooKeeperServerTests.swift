@@ -282,7 +282,7 @@ struct ZooKeeperServerTests {
         try broken.write(to: snapshot)
         #expect(
             try self.diskState(of: server).verdict
-                == .damaged("no snapshot is whole; \(snapshot.lastPathComponent): the checksum is wrong")
+                == .damaged("no snapshot is valid; \(snapshot.lastPathComponent): the checksum is wrong")
         )
         try server.start()
         #expect(server.waitForExit() != 0)

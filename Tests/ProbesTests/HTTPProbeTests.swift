@@ -145,11 +145,11 @@ import Testing
         let zero = Duration.zero
         #expect(
             HTTPProbe.answer(from: SocketReply(outcome: .completed, bytes: "imok".bytes, totalDuration: zero))
-                == .malformed("the answer does not start with an HTTP status line")
+                == .malformed("the response does not start with an HTTP status line")
         )
         #expect(
             HTTPProbe.answer(from: SocketReply(outcome: .completed, totalDuration: zero))
-                == .malformed("the server closed without an answer")
+                == .malformed("the server closed the connection without a response")
         )
         #expect(
             HTTPProbe.answer(

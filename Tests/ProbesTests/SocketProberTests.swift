@@ -296,7 +296,7 @@ import Testing
             Issue.record("the second call was taken")
             return
         }
-        #expect(reason.contains("already under way"))
+        #expect(reason.contains("already running"))
         first.cancel()
         #expect(await first.value.outcome == .cancelled)
         await prober.shutdown()

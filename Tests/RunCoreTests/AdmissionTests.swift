@@ -73,7 +73,11 @@ import Testing
         #expect(run.acts.count == 1)
         #expect(
             run.notes.contains {
-                if case .halted(_, let reason) = $0 { reason.hasSuffix("2 more are left alone") } else { false }
+                if case .halted(_, let reason) = $0 {
+                    reason.hasSuffix("the remaining 2 were not touched")
+                } else {
+                    false
+                }
             }
         )
     }

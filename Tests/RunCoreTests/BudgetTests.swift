@@ -42,7 +42,7 @@ import Testing
             head: Self.head
         )
         var run = try Transcript(text, parameters: ["limit": .span(.zero), "rest": .span(.zero)])
-        #expect(try run.start() == ["finish failed: 'parameters.limit' is no known duration above zero"])
+        #expect(try run.start() == ["finish failed: 'parameters.limit' is unknown or not greater than zero"])
     }
 
     @Test func `a loop's pause is what its expression says`() throws {

@@ -131,7 +131,7 @@ import Testing
         )
         run = try Transcript(of: run, parameters: ["way": .string("wildly")])
         #expect(
-            try run.start() == ["finish failed: 'wildly' is no value of the parameter 'how'"]
+            try run.start() == ["finish failed: 'wildly' is not a valid value for the parameter 'how'"]
         )
     }
 

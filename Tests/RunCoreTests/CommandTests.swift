@@ -32,7 +32,7 @@ import Testing
 
     @Test func `no target at all is refused`() throws {
         var run = try self.run(self.start(on: "none"))
-        #expect(try run.start() == ["finish failed: the targets 'none' are none"])
+        #expect(try run.start() == ["finish failed: the list of targets 'none' is empty"])
     }
 
     @Test func `another number of targets than expected is refused`() throws {
@@ -66,7 +66,7 @@ import Testing
         try run.start()
         #expect(run.acts.first?.command == .arguments(["echo", "a b; b1", ""]))
         run = try self.run("run: { targets: brokers, command: [echo, \"${{ target.id }}\"], effect: reads }")
-        #expect(try run.start() == ["finish failed: b1: a value in the command cannot be told"])
+        #expect(try run.start() == ["finish failed: b1: a value in the command could not be determined"])
     }
 
     @Test func `a script gets its values through the environment`() throws {
@@ -114,7 +114,7 @@ import Testing
         var run = try self.run(self.start(Self.quorum))
         try run.start()
         let lines = try run.observed(serving("zk1", down: ["zk2"]))
-        #expect(lines.first?.contains("cannot be told") == true, "\(lines)")
+        #expect(lines.first?.contains("could not be determined") == true, "\(lines)")
         #expect(run.acts == [])
     }
 
@@ -304,7 +304,9 @@ import Testing
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
         try run.carryOut(.inDoubt(reason: "again"))
         #expect(
-            try run.settle("act", happened: false) == ["finish failed: zk1: lin says that it did not happen: I looked"]
+            try run.settle("act", happened: false) == [
+                "finish failed: zk1: lin confirmed that the command did not happen: I looked"
+            ]
         )
     }
 
@@ -384,7 +386,7 @@ import Testing
         var run = try self.batch("order: \"target.mode == 'leader'\"")
         try run.start()
         let lines = try run.observed(["zk1": ["mode": .string("leader")]])
-        #expect(lines.first?.contains("cannot be told") == true, "\(lines)")
+        #expect(lines.first?.contains("could not be determined") == true, "\(lines)")
         #expect(run.acts == [])
     }
 
@@ -419,7 +421,11 @@ import Testing
         #expect(run.acts.count == 1)
         #expect(
             run.notes.contains {
-                if case .halted(_, let reason) = $0 { reason.hasSuffix("2 more are left alone") } else { false }
+                if case .halted(_, let reason) = $0 {
+                    reason.hasSuffix("the remaining 2 were not touched")
+                } else {
+                    false
+                }
             }
         )
     }

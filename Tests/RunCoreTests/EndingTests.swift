@@ -93,7 +93,7 @@ import Testing
         try run.start()
         try run.probed([:])
         try run.probed([:])
-        #expect(try run.probed([:]) == ["finish failed: it was entered 3 times, which is its max_visits"])
+        #expect(try run.probed([:]) == ["finish failed: it has already run 3 times, which is its max_visits"])
     }
 
     // MARK: deadlines

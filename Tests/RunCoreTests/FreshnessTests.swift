@@ -26,7 +26,7 @@ import Testing
         try run.start()
         try run.observed(serving("zk1", "zk2"))
         #expect(run.machine.outcome == .failed)
-        #expect(run.left.first?.hasPrefix("act refused: 'ensemble.all(n, n.serving)' cannot be told") == true)
+        #expect(run.left.first?.hasPrefix("act refused: 'ensemble.all(n, n.serving)' could not be determined") == true)
     }
 
     @Test func `a look that was skipped has not seen that all is well`() throws {
@@ -39,7 +39,7 @@ import Testing
         var run = try Transcript(runbook(steps))
         try run.start()
         #expect(run.machine.outcome == .failed)
-        #expect(run.left.last?.hasSuffix("cannot be told: 'look' was skipped") == true, "\(run.left)")
+        #expect(run.left.last?.hasSuffix("could not be determined: 'look' was skipped") == true, "\(run.left)")
     }
 
     @Test func `what the inventory says needs no look`() throws {

@@ -32,7 +32,7 @@ import Testing
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         #expect(
             try run.observed(serving("zk1", down: ["zk2", "zk3"]))
-                == ["ask ask 1: May I?\nIt touches nothing but:\n  touch: changes zk2, zk3"]
+                == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes zk2, zk3"]
         )
         #expect(try run.vote("lin") == ["close ask", "act x on zk2", "act x on zk3"])
     }
@@ -46,7 +46,9 @@ import Testing
         #expect(try run.vote("lin") == ["close ask", "observe zk1 zk2 zk3"])
         let end = try run.observed(serving("zk1", down: ["zk2", "zk3"]))
         #expect(
-            end == ["finish escalated: people approved this step for zk2, and now it would touch zk3; ask again"]
+            end == [
+                "finish escalated: this step was approved for zk2, but would now affect zk3; it needs a new approval"
+            ]
         )
         #expect(run.acts.isEmpty)
     }
@@ -65,7 +67,7 @@ import Testing
         let targets = "steps.look.results.filter(r, !r.open).map(r, r.target)"
         var run = try Transcript(Self.text(targets, between: look))
         let line = "touch: changes what 'look' finds"
-        #expect(try run.start() == ["ask ask 1: May I?\nCannot be told yet:\n  \(line)"])
+        #expect(try run.start() == ["ask ask 1: May I?\nDetermined later:\n  \(line)"])
         try run.vote("lin")
         try run.probed(["zk1": ["open": .bool(true)], "zk2": ["open": .bool(true)], "zk3": ["open": .bool(false)]])
         #expect(run.acts.map(\.target) == ["zk3"])
@@ -93,7 +95,7 @@ import Testing
             """
         var run = try Transcript(runbook(steps))
         let lines = [
-            "It touches:", "  tidy_up: changes b1, b2, if 'steps.drain.succeeded'", "Cannot be told yet:",
+            "Affected hosts include:", "  tidy_up: changes b1, b2, if 'steps.drain.succeeded'", "Determined later:",
             "  touch: changes what 'look' finds",
         ]
         let asked = try run.start()
@@ -102,14 +104,14 @@ import Testing
 
     @Test func `a whole selection is shown with its nodes, and results of before do not change`() throws {
         var plain = try Transcript(Self.text("ensemble"))
-        #expect(try plain.start() == ["ask ask 1: May I?\nIt touches nothing but:\n  touch: changes zk1, zk2, zk3"])
+        #expect(try plain.start() == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes zk1, zk2, zk3"])
         let look = "  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"
         var run = try Transcript(Self.text("steps.look.results.filter(r, !r.open).map(r, r.target)", before: look))
         try run.start()
         let shown = try run.probed([
             "zk1": ["open": .bool(true)], "zk2": ["open": .bool(false)], "zk3": ["open": .bool(true)],
         ])
-        #expect(shown == ["ask ask 1: May I?\nIt touches nothing but:\n  touch: changes zk2"])
+        #expect(shown == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes zk2"])
         #expect(try run.vote("lin") == ["close ask", "act x on zk2"])
     }
 
@@ -126,12 +128,12 @@ import Testing
         var run = try Transcript(runbook(loop))
         try run.start()
         let asked = try run.observed(serving("zk1", down: ["zk2", "zk3"]))
-        #expect(asked == ["ask ask 1: May I?\nIt touches nothing but:\n  touch: changes zk2, zk3"])
+        #expect(asked == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes zk2, zk3"])
         run.now = run.now + .minutes(5)
         try run.vote("lin")
         try run.observed(serving("zk3", down: ["zk1", "zk2"]))
         #expect(run.acts.isEmpty)
-        #expect(run.left.contains { $0.contains("people approved this step for zk2, zk3") && $0.contains("zk1") })
+        #expect(run.left.contains { $0.contains("this step was approved for zk2, zk3") && $0.contains("zk1") })
     }
 
     @Test func `each iteration's gate binds its own, and the next gate binds anew`() throws {
@@ -151,7 +153,7 @@ import Testing
             let gate = try #require(run.machine.openGates.first { $0.gate.step == step }?.gate)
             #expect(
                 gate.message
-                    == "zk\(number + 1)?\nIn its list of steps it touches nothing but:\n  touch: changes zk\(number + 1)"
+                    == "zk\(number + 1)?\nAffected hosts in this block:\n  touch: changes zk\(number + 1)"
             )
             try run.vote("lin", digest: gate.digest, step: step)
         }
@@ -185,10 +187,10 @@ import Testing
             """
         var run = try Transcript(runbook(steps))
         let lines = [
-            "It touches:", "  nudge_one: starts b1", "  here: changes the engine's own machine",
-            "  call_it: moves data what a POST request reaches", "  stop_all: stops zk1, zk2, zk3",
-            "  bring_back (on_failure): starts zk1, zk2, zk3", "Cannot be told yet:",
-            "  by_sight (on_failure): restarts what 'ensemble.filter(n, !n.serving)' is then",
+            "Affected hosts include:", "  nudge_one: starts b1", "  here: changes the local machine",
+            "  call_it: moves data the target of a POST request", "  stop_all: stops zk1, zk2, zk3",
+            "  bring_back (on_failure): starts zk1, zk2, zk3", "Determined later:",
+            "  by_sight (on_failure): restarts the result of 'ensemble.filter(n, !n.serving)'",
         ]
         #expect(try run.start() == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])
     }
@@ -207,7 +209,7 @@ import Testing
         var run = try Transcript(runbook(loop))
         try run.start()
         let asked = try run.observed(serving("zk1", "zk2", "zk3"))
-        #expect(asked == ["ask ask 1: May I?\nIt touches nothing but:\n  touch: changes nothing"])
+        #expect(asked == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes nothing"])
         run.now = run.now + .minutes(5)
         try run.vote("lin")
         try run.observed(serving("zk2", "zk3", down: ["zk1"]))

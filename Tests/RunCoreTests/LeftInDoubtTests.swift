@@ -18,7 +18,7 @@ import Testing
         let acts = [try run.begin(on: "zk1"), try run.begin(on: "zk2")]
         try run.cancel()
         for act in acts {
-            try run.ended(act, .inDoubt(reason: "it leaves no receipt"))
+            try run.ended(act, .inDoubt(reason: "the command leaves no receipt"))
         }
         #expect(run.finish?.outcome == .cancelled)
         return run
@@ -26,16 +26,16 @@ import Testing
 
     @Test func `a cancelled run still knows what is in doubt, and people settle it one by one`() throws {
         var run = try self.cancelled()
-        #expect(run.machine.doubts.isEmpty, "it waits for nothing any more")
+        #expect(run.machine.doubts.isEmpty, "it is waiting for nothing any more")
         #expect(run.machine.leftInDoubt.map(\.target) == ["zk1", "zk2"])
-        #expect(run.machine.leftInDoubt.first?.reason == "it leaves no receipt")
+        #expect(run.machine.leftInDoubt.first?.reason == "the command leaves no receipt")
         try run.settle("a", happened: true, target: "zk2")
         #expect(run.machine.leftInDoubt.map(\.target) == ["zk1"])
         try run.settle("a", happened: false)
         #expect(run.machine.leftInDoubt.isEmpty)
         #expect(run.machine.outcome == .cancelled, "how it came out does not change")
         try run.settle("a", happened: true)
-        #expect(run.notes.last == .ignored(.settlement("a", reason: "nothing is in doubt there")))
+        #expect(run.notes.last == .ignored(.settlement("a", reason: "that step has no command in doubt")))
     }
 
     @Test func `a word about something else settles nothing`() throws {

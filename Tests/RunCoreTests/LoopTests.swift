@@ -58,7 +58,7 @@ import Testing
     @Test func `no element is no failure`() throws {
         var run = try Transcript(Self.text(elements: "none"))
         #expect(try run.start() == ["finish succeeded"])
-        #expect(run.left == ["each skipped: there is nothing to do it for"])
+        #expect(run.left == ["each skipped: the list is empty"])
     }
 
     @Test func `elements that cannot be told are refused`() throws {

@@ -129,7 +129,7 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.probed([:]).first == "finish failed: the engine's machine: the body cannot be told")
+        #expect(try run.probed([:]).first == "finish failed: the engine's machine: the body could not be determined")
     }
 
     @Test func `an answer that is no JSON, or was cut, has none`() throws {

@@ -146,7 +146,9 @@ import Testing
         try run.settle("act", happened: false)
         #expect(try run.ended(act, .exited(status: 0)) == [])
         #expect(
-            run.ignored == [.notWaitedFor("the end of 'start zookeeper' on zk1, attempt 1, came after it was settled")]
+            run.ignored == [
+                .notWaitedFor("the result of 'start zookeeper' on zk1, attempt 1, arrived after it was settled")
+            ]
         )
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
     }

@@ -85,7 +85,7 @@ import Testing
             if happened {
                 #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b1"])
             } else {
-                #expect(run.openLines == ["tell oncall: b1: lin says that it did not happen: I looked"])
+                #expect(run.openLines == ["tell oncall: b1: lin confirmed that the command did not happen: I looked"])
             }
         }
     }

@@ -69,7 +69,7 @@ import Testing
         try run.start()
         #expect(try run.probed(serving("zk1")).last?.hasPrefix("finish failed: ") == true)
         #expect(run.left.last?.contains("refused: 'size(") == true)
-        #expect(run.left.last?.contains("cannot be told") == true)
+        #expect(run.left.last?.contains("could not be determined") == true)
     }
 
     @Test func `an answer to another question changes nothing`() throws {
@@ -158,7 +158,7 @@ import Testing
         try run.start()
         try run.probed(serving("zk1", "zk2"))
         let lines = try run.wake()
-        #expect(lines.first?.contains("cannot be told") == true, "\(lines)")
+        #expect(lines.first?.contains("could not be determined") == true, "\(lines)")
     }
 
     @Test func `an http probe of an address needs no targets`() throws {
@@ -188,7 +188,7 @@ import Testing
             )
         )
         try run.start()
-        #expect(try run.probed([:]) == ["finish failed: a value in the probe cannot be told"])
+        #expect(try run.probed([:]) == ["finish failed: a value in the probe could not be determined"])
     }
 
     @Test func `a notice that nobody took does not hold up the run, nor hide its reason`() throws {

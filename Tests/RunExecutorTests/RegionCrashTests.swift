@@ -191,6 +191,6 @@ import Testing
         let life = Life(binding, service: service)
         #expect(try await life.run() == .failed)
         #expect(service.sendings.isEmpty)
-        #expect(life.witness.notes.contains { "\($0)".contains("is not known to this engine") })
+        #expect(life.witness.notes.contains { "\($0)".contains("is not available to this engine") })
     }
 }

@@ -36,7 +36,7 @@ import Testing
         #expect(await AppendTests.code { _ = try await store.findRun("") } == .unknownRun(""))
         let several = await #expect(throws: StoreError.self) { try await store.findRun("a") }
         #expect(several?.code == .ambiguousRun(prefix: "a"))
-        #expect(several?.message == "'a' is the start of 3 runs: ab, ab2, ab1; write more of it")
+        #expect(several?.message == "'a' matches 3 runs: ab, ab2, ab1; give more of the id")
     }
 
     @Test func `settings outlive the engine`() async throws {

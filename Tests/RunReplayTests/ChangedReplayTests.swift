@@ -29,7 +29,7 @@ import Testing
             let replay = try ChangedReplay(recording, with: plan, parameters: [:])
             #expect(replay.parting == nil, "crash after \(record): \(replay.text())")
             #expect(replay.outcome == .succeeded)
-            #expect(replay.text().contains("new.yaml decides the same in all of"))
+            #expect(replay.text().contains("new.yaml makes the same decisions in all"))
         }
     }
 
@@ -65,11 +65,15 @@ import Testing
     @Test func `a command that the run never sent is a gap, and there it stops`() async throws {
         let replay = try await self.replay(exchanging: "command: [local, act]", for: "command: [local, deed]")
         let gap = try #require(replay.gaps.first)
-        #expect(gap.wanted == "how it ends: local deed to this machine", "\(gap.wanted)")
-        #expect(gap.reason == "the recorded run did not do so")
+        #expect(gap.wanted == "the result of local deed to this machine", "\(gap.wanted)")
+        #expect(gap.reason == "the recorded run did not do this")
         #expect(gap.step == "here")
         #expect(replay.outcome == nil)
-        #expect(replay.text().contains("how it ends cannot be told from this record; the recorded run ended succeeded"))
+        #expect(
+            replay.text().contains(
+                "the outcome cannot be determined from this recording; the recorded run ended as succeeded"
+            )
+        )
     }
 
     @Test func `what was seen after a command is no evidence for a run that leaves the command out`() async throws {
@@ -86,7 +90,7 @@ import Testing
         let replay = try await self.replay(exchanging: step, for: "")
         let gap = try #require(replay.gaps.first)
         #expect(gap.step == "look", "\(replay.text())")
-        #expect(gap.reason == "the recorded run did so only after other commands had been sent", "\(replay.text())")
+        #expect(gap.reason == "the recorded run did this only after other commands had been sent", "\(replay.text())")
     }
 
     @Test func `steps in another order part at the first of them`() async throws {
@@ -110,7 +114,7 @@ import Testing
             for: "run: { local: true, command: [local, act], effect: changes }\n    timeout: 5m"
         )
         let parting = try #require(replay.parting, "\(replay.text())")
-        #expect(parting.reason?.contains("now it has 5m") == true, "\(replay.text())")
+        #expect(parting.reason?.contains("the timeout is now 5m") == true, "\(replay.text())")
         #expect(replay.gaps.first?.step == "here", "\(replay.text())")
     }
 
@@ -123,7 +127,7 @@ import Testing
         let replay = try await self.replay(exchanging: "  - id: here", for: gate)
         let gap = try #require(replay.gaps.first, "\(replay.text())")
         #expect(gap.step == "allow")
-        #expect(gap.reason == "nobody was asked there in the recorded run")
+        #expect(gap.reason == "the recorded run requested no approval there")
     }
 
     // Goal: that nobody answers for longer than the recorded gate was open is not made up.
@@ -139,7 +143,7 @@ import Testing
         let longer = try await self.replay(gate, exchanging: "timeout: 8s", for: "timeout: 30m")
         let gap = try #require(longer.gaps.first, "\(longer.text())")
         #expect(gap.step == "allow" && gap.at == .seconds(8), "\(longer.text())")
-        #expect(gap.reason == "the recorded gate was closed by then")
+        #expect(gap.reason == "the recorded approval request was already closed")
         #expect(longer.outcome == nil)
         // Of what was silence for eight seconds, five are known.
         let shorter = try await self.replay(gate, exchanging: "timeout: 8s", for: "timeout: 5s")
@@ -149,7 +153,7 @@ import Testing
     @Test func `a notice to a channel that was not told is taken for delivered, and it is said so`() async throws {
         let replay = try await self.replay(exchanging: "channels: [oncall]", for: "channels: [oncall, others]")
         #expect(replay.outcome == .succeeded, "\(replay.text())")
-        #expect(replay.assumptions == ["a notice to 'others' arrives: the recorded run sent none there"])
+        #expect(replay.assumptions == ["a notification to 'others' is delivered (the recorded run sent none)"])
     }
 
     @Test func `what is printed for programs names the parting and the gaps`() async throws {
@@ -167,6 +171,6 @@ import Testing
             exchanging: "command: [local, act]",
             for: "command: [local, act], \(setting)"
         )
-        #expect(replay.gaps.first?.wanted.hasPrefix("how it ends: local act (") == true && replay.outcome == nil)
+        #expect(replay.gaps.first?.wanted.hasPrefix("the result of local act (") == true && replay.outcome == nil)
     }
 }

@@ -20,7 +20,7 @@ import Testing
         #expect(replay.steps.map(\.record) == Array(1...recording.events.count))
         #expect(replay.machine.outcome == .succeeded)
         let count = recording.events.count
-        #expect(replay.text().contains("the same decisions, in all of \(count) records; it ends succeeded"))
+        #expect(replay.text().contains("the same decisions in all \(count) records; it ends succeeded"))
         #expect(replay.text().contains("n1: answered = true"), "\(replay.text())")
         #expect(replay.text().contains("→ sends start app to n2"), "\(replay.text())")
     }
@@ -41,7 +41,7 @@ import Testing
         let replay = Replay(recording)
         #expect(replay.isSame)
         #expect(!replay.isWhole)
-        #expect(replay.verdict.contains("still going on, at begin"), "\(replay.verdict)")
+        #expect(replay.verdict.contains("still in progress, at begin"), "\(replay.verdict)")
     }
 
     // Goal: a record that does not follow from what is decided is named.
@@ -66,13 +66,13 @@ import Testing
         recording.events[index] = .ended(effect, CommandReport(.exited(status: 1)), at: at)
         let replay = Replay(recording)
         #expect(!replay.isSame)
-        #expect(replay.verdict.contains("decided otherwise at record \(index + 2)"), "\(replay.verdict)")
+        #expect(replay.verdict.contains("a different decision at record \(index + 2)"), "\(replay.verdict)")
     }
 
     @Test func `an outcome that the list of runs has otherwise is a difference`() async throws {
         var recording = try await Recorded.run(Recorded.everything)
         recording.outcome = "failed"
-        #expect(Replay(recording).verdict.contains("the run ended failed, and now succeeded"))
+        #expect(Replay(recording).verdict.contains("the recorded outcome is failed, but the replay's is succeeded"))
     }
 
     @Test func `what is printed for programs has every record with its body and its decisions`() async throws {

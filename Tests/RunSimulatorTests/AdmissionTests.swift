@@ -42,7 +42,7 @@ import Testing
             "cluster: { zookeeper: 3 }"
         )
         #expect(result.outcome != .succeeded && result.commands == ["zk1: stop zookeeper"])
-        _ = try result.entry(.note, "without zk2 there would be no quorum: 1 of the other 2 voters serve")
+        _ = try result.entry(.note, "without zk2 there would be no quorum: 1 of the other 2 voters are serving")
     }
 
     private static let zookeeperLost = "cluster: { zookeeper: 3, brokers: 3 }\ntimeline: [{ at: 1s, kill: [zk1, zk2] }]"
@@ -89,7 +89,7 @@ import Testing
         let voter = try Self.simulate("restart", cluster + "timeline: [{ at: 1s, kill: kafka3 }]")
         _ = try voter.entry(.note, "without kafka1 there would be no quorum")
         let broker = try Self.simulate("restart", cluster + "timeline: [{ at: 1s, fail_directory: kafka3 }]")
-        _ = try broker.entry(.note, "too few replicas in sync for writes to 20 partitions")
+        _ = try broker.entry(.note, "20 partitions would have too few in-sync replicas")
         #expect(try Self.simulate("restart", cluster).outcome == .succeeded)
     }
 
@@ -103,9 +103,9 @@ import Testing
     @Test func `blast-radius limits and a freeze refuse commands`() throws {
         let limited = try Self.simulate("start", on: "brokers", "cluster: { brokers: 3 }\nguard_rails: { per_run: 2 }")
         #expect(limited.commands == ["kafka1: start kafka", "kafka2: start kafka"])
-        _ = try limited.entry(.note, "this run has changed 2 targets already")
+        _ = try limited.entry(.note, "this run has already changed 2 targets")
         let frozen = try Self.simulate("start", "cluster: { brokers: 3 }\nguard_rails: { freeze_at: 10s }")
         #expect(frozen.commands.isEmpty)
-        _ = try frozen.entry(.note, "'selfheal unfreeze' lifts it")
+        _ = try frozen.entry(.note, "run 'selfheal unfreeze' to lift the freeze")
     }
 }

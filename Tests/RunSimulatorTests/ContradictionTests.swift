@@ -24,8 +24,8 @@ import Testing
             """
         #expect(
             self.messages(text) == [
-                "RB0700 4: the world contradicts itself: the data of 'zk1' is lost, and 'zxid' says how far it goes",
-                "RB0700 5: the world contradicts itself: the data of 'zk2' is lost, and 'epoch' says how far it goes",
+                "RB0700 4: the scenario contradicts itself: 'zk1' has lost its data, so it cannot have 'zxid'",
+                "RB0700 5: the scenario contradicts itself: 'zk2' has lost its data, so it cannot have 'epoch'",
             ]
         )
     }
@@ -37,7 +37,7 @@ import Testing
             """
         #expect(
             self.messages(text) == [
-                "RB0700 2: the world contradicts itself: every ZooKeeper member is an observer, and nobody votes"
+                "RB0700 2: the scenario contradicts itself: every ZooKeeper member is an observer, so there are no voters"
             ]
         )
     }
@@ -55,7 +55,7 @@ import Testing
             """
         #expect(
             self.messages(text) == [
-                "RB0700 5: the world contradicts itself: at 1m 'kafka2' meets both 'kill' and 'start'"
+                "RB0700 5: the scenario contradicts itself: 'kill' and 'start' both happen to 'kafka2' at 1m"
             ]
         )
     }
@@ -68,7 +68,7 @@ import Testing
             until: 10m
             """
         #expect(
-            self.messages(text) == ["RB0701 3: this would happen at 11m, and the rehearsal is given up at 10m"]
+            self.messages(text) == ["RB0701 3: this would happen at 11m, but the simulation stops at 10m"]
         )
     }
 
@@ -79,6 +79,6 @@ import Testing
             watch: {}
             start: { at: 1m }
             """
-        #expect(self.messages(text) == ["RB0702 3: 'start' says when the run starts, so the watch starts nothing"])
+        #expect(self.messages(text) == ["RB0702 3: 'watch' has no effect, because 'start' sets when the run starts"])
     }
 }

@@ -50,13 +50,13 @@ import Testing
         #expect(result.outcome == .succeeded)
         #expect(
             result.harms.map(\.text) == [
-                "zk3 begins an empty history and serves it, while zk1 still holds 137 znodes",
-                "zk1 is cut back to the empty history of zk3: 137 znodes gone",
-                "the znodes of the ensemble are gone: no member holds them any more",
+                "zk3 starts serving an empty history, while zk1 still holds 137 znodes",
+                "zk1 is truncated to the empty history of zk3: 137 znodes lost",
+                "the ensemble's znodes are lost: no member has them any more",
             ]
         )
         #expect(!result.isWell)
-        #expect(result.verdict.contains("harm was done 3 times"))
+        #expect(result.verdict.contains("caused harm 3 times"))
     }
 
     @Test func `a survivor of a higher epoch is locked out of the empty history, and keeps its data`() throws {

@@ -36,7 +36,7 @@ import Testing
         #expect(result.outcome == .notNeeded)
         #expect(result.path.dropLast(2).suffix(3) == ["watch", "tell_return", "it_came_back"])
         #expect(!result.timeline.contains { $0.kind == .act || $0.kind == .gate })
-        #expect(try result.entry(.notice, "us-east-1 is back; nothing was done").step == "tell_return")
+        #expect(try result.entry(.notice, "us-east-1 is reachable again. No action taken").step == "tell_return")
     }
 
     @Test func `after five minutes whoever is on call is asked, and the secondary takes over`() throws {

@@ -10,7 +10,7 @@ import Testing
     private static func runbook(_ head: String = "autonomy: automatic") -> String {
         """
         runbook: heal
-        title: Start what is down
+        title: Start the members that are down
         targets:
           brokers: { role: kafka_broker }
         triggers:
@@ -38,7 +38,7 @@ import Testing
         let result = try Self.rehearse("autonomy: approve", "timeline: [{ at: 1m, kill: kafka1 }]")
         #expect(result.outcome == .succeeded)
         #expect(result.path == ["start"])
-        #expect(try result.entry(.trigger, "a live engine asks a person first").at.milliseconds > 60_000)
+        #expect(try result.entry(.trigger, "the daemon would request approval first").at.milliseconds > 60_000)
     }
 
     @Test func `people are asked before a runbook that needs them, by the gate that a live engine puts there`() throws {
@@ -55,7 +55,7 @@ import Testing
         let granted = try answered("grant")
         #expect(granted.outcome == .succeeded, "\(granted.text)")
         #expect(granted.path == ["may_it_start", "start"])
-        #expect(try granted.entry(.trigger, "starts if people agree").at < granted.entry(.gate, "ada approves").at)
+        #expect(try granted.entry(.trigger, "starts if approved").at < granted.entry(.gate, "ada approves").at)
         let denied = try answered("deny")
         #expect(denied.outcome == .cancelled && denied.commands == [], "\(denied.text)")
         let silent = try answered("never")
@@ -94,7 +94,7 @@ import Testing
         let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         if other == "kafka1" {
             #expect(result.outcome == nil)
-            #expect(try result.entry(.trigger, "called it off").at == Instant(milliseconds: 180_000))
+            #expect(try result.entry(.trigger, "inhibited by").at == Instant(milliseconds: 180_000))
         } else {
             #expect(result.outcome == .succeeded)
             #expect(try result.entry(.trigger, "fired").at == Instant(milliseconds: 360_000))
@@ -114,7 +114,7 @@ import Testing
         )
         let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil)
-        #expect(try result.entry(.trigger, "does not start").text.contains("names nobody to ask"))
+        #expect(try result.entry(.trigger, "does not start").text.contains("is configured; add "))
     }
 
     @Test func `above the panic threshold a runbook for single failures waits`() throws {
@@ -131,7 +131,7 @@ import Testing
         let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil && result.commands == [])
         #expect(try result.entry(.trigger, "waits: ").text.contains("3 of its 5 nodes are down"))
-        #expect(try result.entry(.notice, "waits although").text.contains("panic threshold of 50 %"))
+        #expect(try result.entry(.notice, "is delayed").text.contains("panic threshold of 50 %"))
     }
 
     // Goal: what keeps coming back is healed once alone, once if people agree, and then no more; in between it rests.
@@ -147,9 +147,12 @@ import Testing
             """
         )
         let starts = result.timeline.filter { $0.kind == .trigger && $0.text.hasPrefix("fired: ") }.map(\.text)
-        #expect(starts == ["fired: heal starts", "fired: heal starts if people agree"], "\(result.text)")
-        let refused = try result.entry(.trigger, "does not start: ")
-        #expect(refused.text.contains("it has started 2 times within 1h"), "\(refused.text)")
+        #expect(starts == ["fired: heal starts", "fired: heal starts if approved"], "\(result.text)")
+        let refused = try result.entry(.trigger, "not started: ")
+        #expect(
+            refused.text.contains("the circuit breaker is open: the runbook started 2 times within 1h"),
+            "\(refused.text)"
+        )
         #expect(result.outcome == .succeeded)
     }
 
@@ -163,8 +166,8 @@ import Testing
             """
         )
         let waiting = try result.entry(.trigger, "waits: ")
-        #expect(waiting.text.contains("it rests for 30m"), "\(waiting.text)")
-        let second = try result.entry(.trigger, "if people agree")
+        #expect(waiting.text.contains("its cooldown of 30m"), "\(waiting.text)")
+        let second = try result.entry(.trigger, "if approved")
         let end = try result.entry(.end, "succeeded")
         #expect(second.at.elapsed(since: end.at) >= .minutes(30))
     }
@@ -177,9 +180,9 @@ import Testing
         #expect(result.outcome == .succeeded && result.isWell, "\(result.text)")
         #expect(result.path.filter { $0 == "may_it_start" || $0 == "done" }.count == 4, "\(result.path)")
         let rests = try result.entry(.trigger, "waits: ")
-        #expect(rests.text.contains("it rests for 30m"), "\(rests.text)")
+        #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")
         let ends = result.timeline.filter { $0.kind == .end }.map(\.at)
-        let starts = result.timeline.filter { $0.text == "fired: zookeeper_quorum_loss starts if people agree" }
+        let starts = result.timeline.filter { $0.text == "fired: zookeeper_quorum_loss starts if approved" }
             .map(\.at)
         #expect(starts.count == 2 && ends.count == 2)
         #expect(try #require(starts.last).elapsed(since: #require(ends.first)) >= .minutes(30))

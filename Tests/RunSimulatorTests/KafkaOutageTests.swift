@@ -37,7 +37,7 @@ import Testing
         )
         #expect(
             result.harms.map(\.text).map { $0.prefix(22) }.sorted() == [
-                "kafka1 takes no writes", "kafka2 takes no writes",
+                "kafka1 accepts no writes", "kafka2 accepts no writes",
             ]
         )
         #expect(result.commands.isEmpty)
@@ -62,7 +62,7 @@ import Testing
 
     @Test func `shortened retention deletes records for nothing when the full broker is dead`() throws {
         let result = try Self.simulate("broker_disk_full", in: "full_broker_is_dead")
-        _ = try result.entry(.harm, "records were deleted for nothing")
+        _ = try result.entry(.harm, "records were deleted needlessly")
         #expect(result.outcome == .escalated && result.path.contains("no_room"))
     }
 
@@ -73,7 +73,7 @@ import Testing
 
     @Test func `an offline log directory stays offline when nothing restarts its broker`() throws {
         let result = try Self.simulate("broker_disk_full", in: "full_directory_is_offline")
-        _ = try result.entry(.world, "the disk of kafka3 has room again")
+        _ = try result.entry(.world, "the disk of kafka3 has free space again")
         #expect(result.outcome == .escalated && result.path.suffix(5).first == "all_replicas")
     }
 
@@ -94,7 +94,7 @@ import Testing
             in: "two_combined_nodes_down",
             planting: [.omitsCombinedControllers]
         )
-        _ = try result.entry(.world, "kafka2 takes connections")
+        _ = try result.entry(.world, "kafka2 accepts connections")
         #expect(result.outcome == .escalated && result.commands == ["kafka2: start kafka"])
     }
 

@@ -61,7 +61,7 @@ import Testing
             "roll_brokers",
             changing: [("start:", "timeline: [{ at: 20s, kill: [zk1, zk2] }]\nstart:")]
         )
-        let reason = try refused.entry(.notice, "The roll stopped").text
+        let reason = try refused.entry(.notice, "The rolling restart stopped").text
         #expect(reason.contains("not serving: zk1, zk2, zk3") && reason.contains("quorum(ensemble) is 2"), "\(reason)")
     }
 }

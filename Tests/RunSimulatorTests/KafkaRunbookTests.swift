@@ -47,7 +47,9 @@ import Testing
         let result = try Self.rehearse("rolling_restart_kafka", "roll_broker_stays_down")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka", "kafka3: restart kafka"])
-        #expect(try result.entry(.notice, "No further broker is touched").text.contains("Address already in use"))
+        #expect(
+            try result.entry(.notice, "No further broker will be restarted").text.contains("Address already in use")
+        )
     }
 
     @Test(arguments: [
@@ -155,7 +157,7 @@ import Testing
         let result = try Self.rehearse("broker_disk_full", "disk_full_no_room")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script"])
-        #expect(try result.entry(.notice, "have no room").text.contains("orders-3"))
+        #expect(try result.entry(.notice, "are still full").text.contains("orders-3"))
     }
 
     @Test(arguments: [
@@ -296,7 +298,7 @@ import Testing
             """
         let down = try Rehearsing.run(plan, in: Rehearsing.scenario(text: scenario.replacing("STATE", with: "down")))
         #expect(try down.entry(.notice, "oncall").text.contains("[true, false, false] false"))
-        #expect(try down.entry(.world, "gives up").text.contains("the controllers have no leader"))
+        #expect(try down.entry(.world, "exits").text.contains("the controllers have no leader"))
         let up = try Rehearsing.run(plan, in: Rehearsing.scenario(text: scenario.replacing("STATE", with: "up")))
         #expect(try up.entry(.notice, "oncall").text.contains("[true, false, true] true"))
         #expect(try up.entry(.notice, "oncall").text.contains("[true, true]"))

@@ -66,7 +66,14 @@ import Testing
         .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["clicks", ".", "0"], says: "no partition"),
         .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 0, ["clicks", ".", "101"]),
         .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, ["order"], says: "no topic 'order'"),
-        .looks("broker_disk_full", "topic-is-there", "orders\\nclicks", 1, [""], says: "no topic was named"),
+        .looks(
+            "broker_disk_full",
+            "topic-is-there",
+            "orders\\nclicks",
+            1,
+            [""],
+            says: "the topic parameter is not set"
+        ),
         Case(runbook: "kraft_quorum_loss", program: "metadata-log", arguments: ["/nowhere"], status: 2, says: ""),
         Case(
             runbook: "kraft_quorum_loss",

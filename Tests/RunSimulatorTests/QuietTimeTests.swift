@@ -10,7 +10,7 @@ import Testing
 @Suite struct QuietTimeTests {
     private static let runbook = """
         runbook: heal
-        title: Start what is down
+        title: Start the members that are down
         targets:
           ensemble: { role: zookeeper }
           brokers: { role: kafka_broker }

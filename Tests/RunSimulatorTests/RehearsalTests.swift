@@ -78,7 +78,7 @@ import Testing
                 T+0s     world    zk1, zk2, zk3 up; kafka1, kafka2, kafka3 up
                 T+1m30s  trigger  the scenario starts trial
                 T+1m30s  act      restart  kafka1: restart kafka
-                T+1m45s  world    kafka1 takes connections: 60 partitions under-replicated, 0 offline
+                T+1m45s  world    kafka1 accepts connections: 60 partitions under-replicated, 0 offline
                 T+1m45s  act      restart  kafka1: succeeded
                 T+1m45s  end      succeeded
 
@@ -92,7 +92,7 @@ import Testing
             "- id: done\n  finish: { outcome: succeeded }",
             "timeline: [{ at: 1s, kill: kafka2 }]\nmonitors: { every: 10s }"
         )
-        #expect(try result.entry(.trigger, "holds; it must for 20s").at.milliseconds / 1_000 == 10)
+        #expect(try result.entry(.trigger, "is true; pending for 20s").at.milliseconds / 1_000 == 10)
         #expect(try #require(result.startedAt).milliseconds / 1_000 == 30)
     }
 
@@ -109,7 +109,7 @@ import Testing
             )
         )
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1)
-        #expect(result?.ending == .notStarted(reason: "the trigger's condition does not hold"))
+        #expect(result?.ending == .notStarted(reason: "the trigger's condition is false"))
         #expect(result?.isWell == false)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
     }
@@ -119,7 +119,7 @@ import Testing
         let text = Self.scenario("timeline: [{ at: 1s, cut: kafka2 }]\nuntil: 10m")
         let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
         #expect(result?.outcome == nil)
-        #expect(result?.timeline.contains { $0.text == "cannot be seen" } ?? false)
+        #expect(result?.timeline.contains { $0.text == "is unreachable" } ?? false)
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
     }
 
@@ -137,7 +137,7 @@ import Testing
         let scenario = try Rehearsing.scenario(text: Self.scenario("timeline: [{ at: 1s, kill: kafka2 }]"))
         let result = try Rehearsing.run(plan, in: scenario)
         #expect(result.path == [])
-        #expect(result.ending == .notStarted(reason: "'autonomy: observe' tells people and starts nothing"))
+        #expect(result.ending == .notStarted(reason: "'autonomy: observe' only notifies, so no run was started"))
     }
 
     @Test func `commands fail as often as the scenario says`() throws {
@@ -195,10 +195,12 @@ import Testing
         let rest = "start: { at: 0s }\ncommands: [{ on: kafka2, doubtful: 1 }]\nuntil: 30m"
         let scenario = try Rehearsing.scenario(text: Self.scenario(rest))
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1)
-        #expect(result?.ending == .unfinished(waitsFor: ["a person to settle restart on kafka2"]))
+        #expect(result?.ending == .unfinished(waitsFor: ["an operator to settle restart on kafka2"]))
         #expect(result?.endedAt == Instant(milliseconds: 30 * 60_000))
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(610)])
-        #expect(diagnostics.first?.notes.map(\.message) == ["it waits for a person to settle restart on kafka2"])
+        #expect(
+            diagnostics.first?.notes.map(\.message) == ["it is waiting for an operator to settle restart on kafka2"]
+        )
     }
 
     @Test func `a denial closes the gate`() throws {
@@ -226,7 +228,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (["pause": "soon"], "'soon' is no value of parameter 'pause'"),
+        (["pause": "soon"], "'soon' is not a valid value for parameter 'pause'"),
         (["paus": "1s"], "runbook 'trial' has no parameter 'paus'"),
     ])
     func `a parameter that does not fit is refused`(given: [String: String], message: String) throws {

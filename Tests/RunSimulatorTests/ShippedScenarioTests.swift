@@ -10,7 +10,7 @@ import Testing
     @Test func `a cascade is recovered by the seeds' timeline`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("cascade_failure"),
-            in: Rehearsing.scenario("cascade_seed_timeline")
+            in: Rehearsing.scenario("cascade")
         )
         #expect(result.outcome == .succeeded)
         #expect(result.isWell)
@@ -19,7 +19,7 @@ import Testing
         }
         let seen = result.timeline.filter { $0.kind == .monitor && $0.text == "is down" }
         #expect(seen.map { $0.at.milliseconds / 1_000 } == [0, 30, 45])
-        #expect(try time(.trigger, "holds; it must for 15s").isAbout(seconds: 45))
+        #expect(try time(.trigger, "is true; pending for 15s").isAbout(seconds: 45))
         #expect(try time(.trigger, "fired").isAbout(seconds: 60))
         #expect(try result.moment(of: "recover_brokers[0]/start_broker").isAbout(seconds: 90))
         let validated = try #require(

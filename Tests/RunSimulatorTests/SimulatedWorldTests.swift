@@ -99,7 +99,7 @@ import Testing
         world.strike(.start, ["zk1"])
         world.advance(to: Self.after(120))
         let harms = world.takeNotes().filter(\.isHarm).map(\.text)
-        #expect(harms == ["zk1 is cut back to the older data of zk3: 20 transactions gone"])
+        #expect(harms == ["zk1 is truncated to the older data of zk3: 20 transactions lost"])
     }
 
     @Test func `stopping the empty leader gives a locked-out survivor its place back`() throws {

@@ -112,7 +112,7 @@ import Testing
         #expect(svg.contains(">P50 50s<") && svg.contains(">P95 1m35s<") && svg.contains(">P99 1m39s<"))
         #expect(svg.components(separatedBy: "<title>").count - 1 > 20)
         let none = SimulationStatistics.svg([SimulationStatistics(scenario: "s", runbook: "r")])
-        #expect(none.contains("none of them ended well"))
+        #expect(none.contains("no simulation was successful"))
     }
 
     @Test func `one seed gives one result, however often`() throws {

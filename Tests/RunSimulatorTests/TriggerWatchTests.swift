@@ -102,7 +102,7 @@ import Testing
             Issue.record("nobody looked for a minute and a half")
             return
         }
-        #expect(reason.contains("it was last seen 1m30s ago"))
+        #expect(reason.contains("the last probe result is 1m30s old"))
     }
 
     // Goal: what is kept from one look to the next is never another thing than what is seen.

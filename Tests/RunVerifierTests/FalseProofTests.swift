@@ -151,7 +151,7 @@ import Testing
             "id: first, probe: { targets: 'brokers + ensemble', ssh: { command: [a] } }",
             "id: rest, pause: 1s, when: 'steps.first.results.exists(r, r.exit_status == 3)'"
         )
-        #expect(report.untried.contains { $0.contains("more combinations") })
+        #expect(report.untried.contains { $0.contains("more result combinations") })
         #expect(!report.items.contains { if case .holds = $0.verdict { true } else { false } })
     }
 
@@ -188,7 +188,7 @@ import Testing
             head: "  brokers: { role: kafka_broker }"
         )
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
-        #expect(report.violated.contains("it is possible to end succeeded") == isViolated)
+        #expect(report.violated.contains("the run can end as succeeded") == isViolated)
     }
 
     @Test func `a pause that nobody can tell is no end`() throws {

@@ -29,7 +29,7 @@ import Testing
         var instead: String?
     }
 
-    private static let success = "it is possible to end succeeded"
+    private static let success = "the run can end as succeeded"
 
     /// By runbook.
     ///

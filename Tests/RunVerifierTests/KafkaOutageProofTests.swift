@@ -9,7 +9,7 @@ import Testing
 
 /// The runbooks that failed on real Kafka fail in the verifier, without any fault beyond the initial state.
 @Suite struct KafkaOutageProofTests {
-    static let success = "it is possible to end succeeded"
+    static let success = "the run can end as succeeded"
     private static let writes = Property.writesAreNotStoppedByUs.text
 
     static func prover(

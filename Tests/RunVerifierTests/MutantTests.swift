@@ -54,7 +54,7 @@ import Testing
             runbook: zookeeper,
             old: "  - id: hand_over\n",
             new: "  - id: hand_over\n    when: 1 > 2\n",
-            breaks: "a person is told when it gives up"
+            breaks: "a run that fails or escalates sends a notification"
         ),
         Mutant(
             name: "a way out is not told",
@@ -89,7 +89,7 @@ import Testing
             runbook: cascade,
             old: "run: { targets: \"[node]\", service: kafka, do: start }",
             new: "run: { targets: brokers, service: kafka, do: stop }",
-            breaks: "at most 0 of 'brokers' down by us"
+            breaks: "the run takes down at most 0 of 'brokers'"
         ),
         Mutant(
             name: "the quorum is not looked at before a broker starts",
@@ -117,7 +117,7 @@ import Testing
             runbook: failover,
             old: "        next: ask_cto\n",
             new: "        next: agreed\n",
-            breaks: "a person approved before anything that can lose data"
+            breaks: "every step that can lose data is approved first"
         ),
         Mutant(
             name: "a broker is restarted while another is away",
@@ -221,7 +221,7 @@ import Testing
     // With as many brokers as replicas, one that comes back leaves every partition under-replicated: that must not look like no progress.
     @Test func `a cascade of three brokers can be recovered`() throws {
         let report = try Prover(begin: ["brokers": [.up, .down]]).report(on: Prover.shipped(Self.cascade))
-        #expect(!report.violated.contains("it is possible to end succeeded"))
+        #expect(!report.violated.contains("the run can end as succeeded"))
         #expect(report.exploration.isComplete)
     }
 

@@ -53,7 +53,7 @@ import Testing
         ([ping, promote], "pass '--config FILE'"),
         ([ping + ", if_refused: ask, next: promote", ask, promote], "'ping' (line 6) never succeeded"),
         (["\(promote), when: \"db[0].labels['role'] == 'replica'\""], "pass '--config FILE'"),
-        (["\(promote), when: 'size(db) > 2'"], "needs 'size(db) > 2', which never held"),
+        (["\(promote), when: 'size(db) > 2'"], "needs 'size(db) > 2', which was never true"),
         (["\(promote), when: parameters.force"], "'--param force=VALUE'"),
         (["\(promote), when: settings.wipe"], "'--setting wipe=VALUE'"),
         (["\(ask), when: '!parameters.force'", promote], "'--param force=VALUE'"),
@@ -99,7 +99,7 @@ import Testing
     func `a branch that a given parameter rules out is excused and named`(steps: [String]) throws {
         let (report, text) = try Self.verify(steps, given: ["force": .bool(false)])
         #expect(report.isProved, "\(text)")
-        #expect(text.contains("· \(Self.approved), but for 'promote'"), "\(text)")
+        #expect(text.contains("· \(Self.approved), except for 'promote'"), "\(text)")
         #expect(try Self.verify(steps, given: ["force": .bool(true)]).report.violated == [Self.approved])
     }
 

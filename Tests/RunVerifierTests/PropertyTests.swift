@@ -18,7 +18,7 @@ import Testing
     @Test func `an act whose condition nobody looked at breaks never`() throws {
         let property = "  - never: { step: restart, unless: \"ensemble.all(n, n.serving)\" }"
         let act = "run: { targets: ensemble, service: zookeeper, do: restart, batch: { size: 1, max_failures: 0 } }"
-        let text = "never 'restart' unless ensemble.all(n, n.serving)"
+        let text = "never 'restart' unless ensemble.all(n, n.serving) in the actual cluster"
         let blind = try Prover(begin: ["ensemble": [.up]]).report(
             on: Prover.runbook("  - id: restart\n    \(act)", properties: property)
         )
@@ -40,7 +40,7 @@ import Testing
                 require: ensemble.all(n, n.serving)
             """
         let properties = "  - never: { step: restart, unless: \"ensemble.all(n, n.serving)\", truth: true }"
-        let text = "never, in truth, 'restart' unless ensemble.all(n, n.serving)"
+        let text = "never 'restart' unless ensemble.all(n, n.serving) in the actual cluster"
         let lucky = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(steps, properties: properties))
         #expect(!lucky.violated.contains(text))
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(
@@ -54,10 +54,10 @@ import Testing
 
     @Test func `starting empty members first begins a history without data`() throws {
         let looksAtNothing = try Prover(begin: ["ensemble": [.down, .lost]]).report(on: Prover.runbook(Self.start))
-        #expect(looksAtNothing.violated.contains("no act of ours loses or forks data"))
+        #expect(looksAtNothing.violated.contains("the run never loses or forks data"))
         #expect(looksAtNothing.areTracesReal)
         let nothingIsLost = try Prover(begin: ["ensemble": [.down]]).report(on: Prover.runbook(Self.start))
-        #expect(!nothingIsLost.violated.contains("no act of ours loses or forks data"))
+        #expect(!nothingIsLost.violated.contains("the run never loses or forks data"))
     }
 
     @Test func `stopping a second voter takes the quorum away`() throws {
@@ -69,28 +69,28 @@ import Testing
         let report = try Prover(begin: ["ensemble": [.up]]).report(
             on: Prover.runbook(stop, properties: "  - at_most: { down_by_us: 1, of: ensemble }")
         )
-        #expect(report.violated.contains("no act of ours takes a quorum away"))
-        #expect(report.violated.contains("at most 1 of 'ensemble' down by us"))
+        #expect(report.violated.contains("the run never breaks a quorum"))
+        #expect(report.violated.contains("the run takes down at most 1 of 'ensemble'"))
         #expect(report.areTracesReal)
         let one = stop.replacing("[ensemble[0], ensemble[1]]", with: "[ensemble[0]]")
         let gentle = try Prover(begin: ["ensemble": [.up]]).report(
             on: Prover.runbook(one, properties: "  - at_most: { down_by_us: 1, of: ensemble }")
         )
-        #expect(gentle.violated.isEmpty || !gentle.violated.contains("no act of ours takes a quorum away"))
-        #expect(!gentle.violated.contains("at most 1 of 'ensemble' down by us"))
+        #expect(gentle.violated.isEmpty || !gentle.violated.contains("the run never breaks a quorum"))
+        #expect(!gentle.violated.contains("the run takes down at most 1 of 'ensemble'"))
     }
 
     @Test func `data is lost only after somebody approved`() throws {
         let wipe = "  - id: wipe\n    run: { targets: \"[ensemble[0]]\", command: [rm, data], effect: wipes }"
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(wipe))
-        #expect(report.violated.contains("a person approved before anything that can lose data"))
+        #expect(report.violated.contains("every step that can lose data is approved first"))
         let gate = """
               - id: ask
                 approve: { message: wipe?, from: [role:sre], timeout: 5m, on_timeout: refused }
 
             """
         let gated = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(gate + wipe))
-        #expect(!gated.violated.contains("a person approved before anything that can lose data"))
+        #expect(!gated.violated.contains("every step that can lose data is approved first"))
     }
 
     @Test func `a run that gives up without a word is found`() throws {
@@ -105,7 +105,7 @@ import Testing
                     finish: { outcome: escalated }
                 """
         )
-        #expect(silent.violated == ["a person is told when it gives up"])
+        #expect(silent.violated == ["a run that fails or escalates sends a notification"])
     }
 
     // The checker refuses such a text; plans that were kept are older than that.
@@ -130,7 +130,11 @@ import Testing
         notice.channels = []
         plan.regions[0].states[0].action = .notify(notice)
         let silent = try prover.verification(of: plan)
-        #expect(VerificationReport(silent, silent.explore()).violated == ["a person is told when it gives up"])
+        #expect(
+            VerificationReport(silent, silent.explore()).violated == [
+                "a run that fails or escalates sends a notification"
+            ]
+        )
     }
 
     @Test func `order, passage and possibility are judged`() throws {
@@ -150,8 +154,8 @@ import Testing
         let report = try Prover(begin: ["ensemble": [.down]]).report(on: Prover.runbook(steps, properties: properties))
         #expect(report.violated.contains("'look' before 'start_all'"))
         #expect(report.violated.contains("every path passes 'look' unless failed"))
-        #expect(report.violated.contains("it is possible to end escalated"))
-        #expect(!report.violated.contains("it is possible to end succeeded"))
+        #expect(report.violated.contains("the run can end as escalated"))
+        #expect(!report.violated.contains("the run can end as succeeded"))
         #expect(!report.violated.contains("every path notifies 'oncall' unless succeeded"))
         #expect(report.areTracesReal)
     }
@@ -169,8 +173,8 @@ import Testing
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(
             on: Prover.runbook(steps, properties: "  - after_in_doubt: { step: stop_one, do: look }")
         )
-        #expect(report.violated.contains("nothing that is in doubt is repeated blindly"))
-        #expect(report.violated.contains("after 'stop_one' is in doubt, 'look' comes first"))
+        #expect(report.violated.contains("no command in doubt is repeated without a check"))
+        #expect(report.violated.contains("after 'stop_one' is in doubt, 'look' runs first"))
         #expect(report.areTracesReal)
     }
 
@@ -182,7 +186,7 @@ import Testing
         let report = try Prover(faults: 1, crashes: 1, begin: ["ensemble": [.up]]).report(
             on: Prover.runbook(steps, properties: "")
         )
-        #expect(!report.violated.contains("nothing that is in doubt is repeated blindly"), "\(report.violated)")
+        #expect(!report.violated.contains("no command in doubt is repeated without a check"), "\(report.violated)")
     }
 
     // Goal: a person's word ends a doubt, though the host says only later that it cannot tell.
@@ -194,7 +198,7 @@ import Testing
                 retry: { attempts: 2, backoff: fixed, initial: 10s }
             """
         let report = try Prover(faults: 2, crashes: 1, begin: ["ensemble": [.up]]).report(on: Prover.runbook(steps))
-        #expect(!report.violated.contains("nothing that is in doubt is repeated blindly"), "\(report.violated)")
+        #expect(!report.violated.contains("no command in doubt is repeated without a check"), "\(report.violated)")
     }
 
     @Test func `two acts at once are seen, and one after the other is not`() throws {
@@ -271,7 +275,7 @@ import Testing
         let report = try Prover().report(on: text)
         #expect(report.violated == ["every path ends within 2h", "every path ends"])
         let words = report.text(of: try Prover.plan(text), took: .seconds(1))
-        #expect(words.contains("✗ no bound: how long 'each' takes depends on 'steps.which.results[0]"), "\(words)")
+        #expect(words.contains("✗ unbounded: the duration of 'each' depends on 'steps.which.results[0]"), "\(words)")
         let bounded = Prover.runbook(steps, properties: property, head: "deadline: 1h")
         #expect(try Prover().report(on: bounded).violated == [])
     }
@@ -286,10 +290,10 @@ import Testing
         let exploration = report.exploration
         #expect(exploration.found > 150 && exploration.found > exploration.states)
         let limit =
-            "\(exploration.found) states were found, and \(exploration.states) of them explored: it may find 150"
-        #expect(text.contains("\(limit); --max-states allows more"), "\(text)")
+            "\(exploration.found) states found, \(exploration.states) explored: the limit is 150"
+        #expect(text.contains("\(limit); raise it with --max-states"), "\(text)")
         #expect(text.contains("assume fewer"))
-        #expect(text.contains("explored, by pieces of bad luck: "))
+        #expect(text.contains("explored by number of injected faults: "))
     }
 
     @Test func `a search without memory left ends, and says how far it got`() throws {
@@ -305,7 +309,7 @@ import Testing
         let report = VerificationReport(verification, cut)
         #expect(!report.isProved)
         let words = report.text(of: try Prover.plan(text), took: .seconds(1))
-        #expect(words.contains("\(cut.states) of them explored: its memory is used up; --memory allows more"))
+        #expect(words.contains("\(cut.states) explored: the memory limit was reached; raise it with --memory"))
     }
 
     @Test func `more nodes than a state can hold are refused`() throws {

@@ -38,6 +38,6 @@ import Testing
     // A broker answers within a millisecond in a proof, and within three in the simulator.
     @Test func `where the two worlds part, that is said`() throws {
         let report = try Prover().report(on: Self.runbook(Self.brokers, "r.latency < duration('2ms')"))
-        #expect(report.firstTrace?.otherwiseSimulated == "the run ends succeeded, where in the search it is at 'move'")
+        #expect(report.firstTrace?.otherwiseSimulated == "the run ends as succeeded, but in the search it is at 'move'")
     }
 }

@@ -118,7 +118,7 @@ import Testing
                 ]
         ),
         Pair(
-            name: "a command for each of three nodes, one after the other",
+            name: "a command for each of three nodes, one at a time",
             prover: Prover(nodes: ["apps": 3], begin: ["apps": [.up]], isReduced: false),
             runbook: """
                 runbook: each
@@ -202,7 +202,7 @@ import Testing
             ]
         ),
         Pair(
-            name: "one node dies or is cut off while people are asked",
+            name: "one node dies or becomes unreachable during the approval",
             prover: Prover(faults: 1, nodes: ["apps": 1], begin: ["apps": [.up]], isReduced: false),
             runbook: """
                 \(gate.replacing("steps:", with: "targets:\n  apps: { role: app }\nsteps:"))

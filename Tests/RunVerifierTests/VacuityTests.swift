@@ -40,7 +40,7 @@ import Testing
         #expect(!report.isProved)
         #expect(report.violated == ["every step can be reached"])
         let shown = try Self.shown(text)
-        #expect(shown.contains("no path decides an act of 'halt' (line 12): nothing is proved of it"), "\(shown)")
+        #expect(shown.contains("no path sends a command of 'halt' (line 12), so it is not verified"), "\(shown)")
         #expect(shown.contains("give an example with '--prints TEXT' or 'assume: { prints: [...] }'"))
         #expect(shown.contains("? 'which' before 'halt': not checked: 'halt' (line 12) never sent its command"))
     }
@@ -48,10 +48,10 @@ import Testing
     @Test func `what a program may print can be assumed, and then its harm is found`() throws {
         let head = "assume: { prints: [\"zk1,zk2,zk3\"] }"
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(Self.chosen, head: head))
-        #expect(report.violated == ["no act of ours takes a quorum away"])
+        #expect(report.violated == ["the run never breaks a quorum"])
         #expect(report.areTracesReal)
-        let trace = try #require(report.trace(of: "no act of ours takes a quorum away"))
-        #expect(trace.lines.contains { $0.text.hasSuffix(", and says 'zk1,zk2,zk3'") })
+        let trace = try #require(report.trace(of: "the run never breaks a quorum"))
+        #expect(trace.lines.contains { $0.text.hasSuffix(", with output 'zk1,zk2,zk3'") })
     }
 
     // Goal: a shipped runbook whose targets a program names is proved in earnest.
@@ -92,7 +92,7 @@ import Testing
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
         #expect(report.violated == [])
         let never = try Prover(begin: ["ensemble": [.up]]).report(on: text.replacing("'forced'", with: "'a' + 'b'"))
-        #expect(never.violated == ["it is possible to end succeeded", "every step can be reached"])
+        #expect(never.violated == ["the run can end as succeeded", "every step can be reached"])
     }
 
     @Test(arguments: [("> 100", true), ("> 100 && int(steps.lag.results[0].stdout) < 100", false)])
@@ -134,7 +134,7 @@ import Testing
     @Test func `a channel that no step tells is named with those that there are`() throws {
         let steps = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
         let shown = try Self.shown(Prover.runbook(steps, properties: "  - every_path: { notifies: oncal }"))
-        #expect(shown.contains("✗ no step tells 'oncal'; they tell oncall"), "\(shown)")
+        #expect(shown.contains("✗ no step notifies 'oncal'; they tell oncall"), "\(shown)")
     }
 
     @Test(arguments: [
@@ -147,7 +147,7 @@ import Testing
               - { id: halt, run: { targets: "[ensemble[0]]", service: zookeeper, do: start }, timeout: 1m }
             """
         let shown = try Self.shown(Prover.runbook(steps, properties: "  - \(property)"))
-        #expect(shown.contains("✗ 'look' decides no act, and of acts alone it can be told"), "\(shown)")
+        #expect(shown.contains("✗ 'look' sends no command, and this property applies only to commands"), "\(shown)")
     }
 }
 
@@ -170,12 +170,12 @@ import Testing
     @Test(arguments: ["kafka_broker", "zookeeper"])
     func `two of three copies may go, and not the third`(role: String) throws {
         let prover = Prover(begin: ["nodes": [.up]])
-        let loss = "no act of ours loses or forks data"
+        let loss = "the run never loses or forks data"
         #expect(try !prover.report(on: Self.wipe(role, 2)).violated.contains(loss))
         let report = try prover.report(on: Self.wipe(role, 3))
         #expect(report.violated.contains(loss))
         #expect(report.areTracesReal)
-        #expect(try #require(report.trace(of: loss)).violation.contains("no other copy is left"))
+        #expect(try #require(report.trace(of: loss)).violation.contains("had the last copy"))
     }
 }
 
@@ -202,7 +202,7 @@ import Testing
         }
         let plan = try #require(CheckedRunbook(SourceFile(path: "caller.yaml", text: text), loader: loader).plan)
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: plan)
-        let trace = try #require(report.trace(of: "at most 1 of 'ensemble' down by us"))
+        let trace = try #require(report.trace(of: "the run takes down at most 1 of 'ensemble'"))
         let places = trace.lines.filter { $0.line != nil }.map { "\($0.runbook ?? "its own") \($0.line ?? 0)" }
         #expect(places.first == "its own 5")
         #expect(Set(places.dropFirst()) == ["called 4"])
@@ -238,8 +238,10 @@ import Testing
               - { id: give_up, finish: { outcome: escalated } }
             """
         )
-        let trace = try #require(Prover().report(on: text).trace(of: "a person is told when it gives up"))
-        #expect(trace.lines.first?.text.hasPrefix("when it begins: ") == true)
+        let trace = try #require(
+            Prover().report(on: text).trace(of: "a run that fails or escalates sends a notification")
+        )
+        #expect(trace.lines.first?.text.hasPrefix("counterexample, starting from: ") == true)
         #expect(trace.lines.first?.text.contains(";") == false, "\(trace.lines.map(\.text))")
     }
 
@@ -258,7 +260,7 @@ import Testing
               - { id: tell, notify: { channels: [oncall], message: failed } }
             """
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(on: text)
-        let trace = try #require(report.trace(of: "never, in truth, 'restart' unless \(condition)"))
-        #expect(trace.violation.hasSuffix("zk3 is down; zk1, zk2 run and have no leader yet"), "\(trace.violation)")
+        let trace = try #require(report.trace(of: "never 'restart' unless \(condition) in the actual cluster"))
+        #expect(trace.violation.hasSuffix("zk3 is down; zk1, zk2 are running without a leader"), "\(trace.violation)")
     }
 }

@@ -32,8 +32,8 @@ import Testing
         )
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: text)
         #expect(report.violated.contains("never together: stop_one, stop_two"))
-        #expect(report.violated.contains("at most 1 of 'ensemble' down by us"))
-        #expect(!report.violated.contains("it is possible to end succeeded"))
+        #expect(report.violated.contains("the run takes down at most 1 of 'ensemble'"))
+        #expect(!report.violated.contains("the run can end as succeeded"))
         #expect(report.areTracesReal)
     }
 
@@ -85,8 +85,8 @@ import Testing
                 + "\n  - possible: { ends: failed }"
         )
         let report = try Prover().report(on: text)
-        let impossible = report.violated.filter { $0.hasPrefix("it is possible to end") }
-        #expect(impossible == ["it is possible to end succeeded"], "\(text)")
+        let impossible = report.violated.filter { $0.hasPrefix("the run can end") }
+        #expect(impossible == ["the run can end as succeeded"], "\(text)")
     }
 
     @Test func `a request that loses data needs somebody's leave`() throws {
@@ -108,9 +108,9 @@ import Testing
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(
             on: Prover.runbook("\(request)\n\(look)", properties: properties, head: head)
         )
-        #expect(report.violated.contains("a person approved before anything that can lose data"))
-        #expect(!report.violated.contains("it is possible to end succeeded"))
-        #expect(!report.violated.contains("it is possible to end failed"))
+        #expect(report.violated.contains("every step that can lose data is approved first"))
+        #expect(!report.violated.contains("the run can end as succeeded"))
+        #expect(!report.violated.contains("the run can end as failed"))
         #expect(report.areTracesReal)
     }
 
@@ -145,8 +145,8 @@ import Testing
         let file = SourceFile(path: "caller.yaml", text: text)
         let plan = try #require(CheckedRunbook(file, loader: loader).plan)
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: plan)
-        #expect(report.violated.contains("at most 1 of 'ensemble' down by us"))
-        #expect(!report.violated.contains("it is possible to end succeeded"))
+        #expect(report.violated.contains("the run takes down at most 1 of 'ensemble'"))
+        #expect(!report.violated.contains("the run can end as succeeded"))
         #expect(!report.violated.contains("every step can be reached"))
         #expect(report.areTracesReal)
     }
@@ -180,7 +180,7 @@ import Testing
         let undone = "  - at_most: { down_by_us: 0, of: apps }\n  - possible: { ends: escalated }"
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
         let report = try prover.report(on: Self.undoing(properties: undone))
-        #expect(report.violated == ["at most 0 of 'apps' down by us", "it is possible to end escalated"])
+        #expect(report.violated == ["the run takes down at most 0 of 'apps'", "the run can end as escalated"])
         #expect(report.areTracesReal)
         let worse = Prover(faults: 2, nodes: ["apps": 2], begin: ["apps": [.up]])
         let second = try worse.report(on: Self.undoing(properties: "  - possible: { ends: escalated }"))
@@ -207,13 +207,13 @@ import Testing
                 approve: { message: Go on?, from: [role:sre], needed: 1, timeout: 5m, on_timeout: refused }
             """
         var prover = Prover()
-        #expect(try prover.report(on: text).violated.contains("a person is told when it gives up"))
+        #expect(try prover.report(on: text).violated.contains("a run that fails or escalates sends a notification"))
         prover.assumptions.approvals = [.granted]
         let agreeing = try prover.report(on: text)
-        #expect(agreeing.violated == ["it is possible to end failed"])
-        #expect(agreeing.text(of: try Prover.plan(text), took: .seconds(1)).contains("people say only yes"))
+        #expect(agreeing.violated == ["the run can end as failed"])
+        #expect(agreeing.text(of: try Prover.plan(text), took: .seconds(1)).contains("approvers answer only yes"))
         prover.assumptions.approvals = [.expired]
-        #expect(try prover.report(on: text).violated.contains("it is possible to end succeeded"))
+        #expect(try prover.report(on: text).violated.contains("the run can end as succeeded"))
     }
 
     @Test func `a step that a given parameter leaves out is named, and a step that nothing comes to is a violation`()
@@ -240,8 +240,10 @@ import Testing
         // A way out may be for trouble that the pretend cluster does not have; a look that nobody comes to has no excuse.
         #expect(try shown(looked).contains("· every step can be reached, but for 'other' (line 8)"))
         let looking = looked.replacing("other, finish: { outcome: not_needed }", with: "other, pause: 1s")
-        #expect(try shown(looking).contains("✗ every step can be reached\n    ✗ no path comes to 'other' (line 8)"))
-        #expect(try shown(looking.replacing("1 < 2", with: "parameters.gentle")).contains("but for 'other' (line 8)"))
+        #expect(try shown(looking).contains("✗ every step can be reached\n    ✗ no path reaches 'other' (line 8)"))
+        #expect(
+            try shown(looking.replacing("1 < 2", with: "parameters.gentle")).contains("except for 'other' (line 8)")
+        )
     }
 
     @Test func `what a runbook assumes is assumed, and an option goes before it`() throws {
@@ -301,8 +303,8 @@ import Testing
                 finish: { outcome: succeeded }
             """
         let report = try Prover(lies: 1, begin: ["ensemble": [.up]]).report(on: Prover.runbook(steps))
-        let trace = try #require(report.trace(of: "a person is told when it gives up"))
-        #expect(trace.lines.contains { $0.isBadLuck && $0.text == "wrongly seen: zk1 says nothing" })
+        let trace = try #require(report.trace(of: "a run that fails or escalates sends a notification"))
+        #expect(trace.lines.contains { $0.isBadLuck && $0.text == "wrong probe result: zk1 does not respond" })
         #expect(report.areTracesReal)
     }
 }

@@ -73,7 +73,7 @@ import Testing
     @Test func `a script is read command by command, and its place is the command's`() {
         expectProblem(
             402,
-            "'systemctl stop' stops something, and the step says 'changes'",
+            "'systemctl stop' stops something, but the step declares the effect 'changes'",
             help: "write effect: stops",
             severity: .warning,
             note: "the command is here",
@@ -107,7 +107,7 @@ import Testing
         let script = "for host in b1 b2; do ❷ssh $host systemctl stop kafka❷; done"
         expectProblem(
             402,
-            "'systemctl stop' stops something, and the step says 'reads'",
+            "'systemctl stop' stops something, but the step declares the effect 'reads'",
             help: "write effect: stops",
             severity: .warning,
             note: "the command is here",
@@ -122,7 +122,7 @@ import Testing
         }
         expectProblem(
             402,
-            "'rebalance?dryrun=false' moves data, and the step says 'changes'",
+            "'rebalance?dryrun=false' moves data, but the step declares the effect 'changes'",
             help: "write effect: moves_data",
             severity: .warning,
             note: "the request is here",
@@ -311,7 +311,7 @@ import Testing
         let act = "  - id: act\n    run: { targets: ensemble, service: zookeeper, do: start }"
         expectProblem(
             442,
-            "when 'ready' waits in vain the run just ends, without a word",
+            "if 'ready' times out, the run ends without a notification",
             help: "add 'if_failed', or 'on_failure' to the runbook",
             severity: .warning,
             in: runbook("  - id: ❶ready❶\n    \(wait)\(act)")
@@ -373,10 +373,10 @@ import Testing
         let gate = "  - id: ask\n    approve: { message: m, from: [role:sre], timeout: ❶2h❶, on_timeout: refused }\n"
         expectProblem(
             451,
-            "'ask' may take 2h, and the run ends after 30m",
-            help: "make the one shorter or the other longer",
+            "'ask' may take 2h, but the deadline of the run is 30m",
+            help: "shorten the pause, or raise 'within'",
             severity: .warning,
-            note: "the run has no more time than this",
+            note: "the deadline of the run is here",
             in: runbook(gate, head: "deadline: ❷30m❷")
         )
         expectProblems([451], in: runbook(gate + "    deadline: 1h", head: "deadline: 3h"))

@@ -37,7 +37,7 @@ import Testing
         expectProblem(
             201,
             "there is no step 'zigzag'",
-            help: "the steps here are done, look",
+            help: "available steps: done, look",
             in: runbook("  - id: look\n    pause: 5s\n    next: ❶zigzag❶")
         )
     }
@@ -77,26 +77,26 @@ import Testing
         expectProblem(
             202,
             "step 'done' is not in this loop",
-            help: "a jump stays in its own list of steps",
+            help: "a step can only jump to a step in the same list",
             in: runbook(loop)
         )
         expectProblem(
             202,
             "step 'tell' is not in the main steps",
-            help: "a jump stays in its own list of steps",
+            help: "a step can only jump to a step in the same list",
             in: runbook("  - id: look\n    pause: 5s\n    if_failed: ❶tell❶")
                 + "on_failure:\n  - id: tell\n    notify: { channels: [oncall], message: hm }\n"
         )
         expectProblem(
             202,
             "step 'done' is not in 'on_failure'",
-            help: "a jump stays in its own list of steps",
+            help: "a step can only jump to a step in the same list",
             in: runbook("") + "on_failure:\n  - id: tell\n    pause: 5s\n    next: ❶done❶\n"
         )
         expectProblem(
             202,
             "step 'done' is not in 'finally'",
-            help: "a jump stays in its own list of steps",
+            help: "a step can only jump to a step in the same list",
             in: runbook("") + "finally:\n  - id: tell\n    pause: 5s\n    next: ❶done❶\n"
         )
     }
@@ -138,7 +138,7 @@ import Testing
     func `a name of the language cannot be taken`(name: String) {
         expectProblem(
             205,
-            "'\(name)' means something to the language",
+            "'\(name)' is a reserved name",
             help: "choose another name",
             in: runbook("  - id: keep\n    set: { ❶\(name)❶: 1 + 1 }")
         )
@@ -147,7 +147,7 @@ import Testing
     @Test func `a selection's name cannot be taken by the language, nor hidden by a value or a loop`() {
         expectProblem(
             205,
-            "'steps' means something to the language",
+            "'steps' is a reserved name",
             help: "choose another name",
             in:
                 "runbook: mend\ntargets:\n  ❶steps❶: { role: x }\nsteps: [{ id: done, finish: { outcome: succeeded } }]\n"
@@ -175,7 +175,7 @@ import Testing
     func `a selection selects something`(body: String) {
         expectProblem(
             209,
-            "selection 'all' selects nothing in particular",
+            "selection 'all' has no criteria",
             help: "give it a 'role', a 'datacenter' or 'nodes'",
             in: "runbook: mend\ntargets:\n  ❶all❶: \(body)\nsteps: [{ id: done, finish: { outcome: succeeded } }]\n"
         )
@@ -185,7 +185,7 @@ import Testing
     func `a parameter among nodes stands in an interpolation`(nodes: String) {
         expectProblem(
             248,
-            "'parameters.host' is taken as the name of a node, not as the parameter",
+            "'parameters.host' is read as a node name, not as a parameter",
             help: "write nodes: [\"${{ parameters.host }}\"]",
             in: """
                 runbook: mend
@@ -212,7 +212,7 @@ import Testing
         expectProblem(
             203,
             "step 'lost' can never be reached",
-            help: "lead to it with 'next' or a route, or take it out",
+            help: "point a 'next' or a route to it, or remove it",
             in: runbook(
                 """
                   - id: look
@@ -340,7 +340,7 @@ import Testing
     @Test func `a jump back needs a bound`() {
         expectProblem(
             204,
-            "'check' jumps back to 'look' without a bound",
+            "'check' jumps back to 'look' without a limit",
             help: "give 'look' a 'max_visits: 3'",
             note: "the loop begins here",
             in: runbook(
@@ -357,7 +357,7 @@ import Testing
     @Test func `a step that leads to itself is a loop`() {
         expectProblem(
             204,
-            "'look' jumps back to 'look' without a bound",
+            "'look' jumps back to 'look' without a limit",
             help: "give 'look' a 'max_visits: 3'",
             note: "the loop begins here",
             in: runbook("  - id: ❷look❷\n    pause: 5s\n    if_failed: ❶look❶")

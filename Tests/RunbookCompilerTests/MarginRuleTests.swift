@@ -8,7 +8,7 @@ import Testing
 /// Quorum arithmetic: how many members are down because of us.
 @Suite struct MarginRuleTests {
     private static let help =
-        "start each again and wait until it serves before the next is stopped, or 'require' that more than a quorum serves ('>', not '>=')"
+        "start each member and wait until it is serving before you stop the next, or 'require' that more than a quorum is serving ('>', not '>=')"
 
     private static func act(_ name: String, _ verb: String, _ targets: String) -> String {
         "  - id: \(name)\n    run: { targets: \"\(targets)\", service: zookeeper, do: \(verb) }\n"
@@ -17,7 +17,7 @@ import Testing
     @Test func `one after the other is all of them in the end`() throws {
         expectProblem(
             416,
-            "'halt' stops every member of 'ensemble', and a quorum of three bears the loss of one",
+            "'halt' stops every member of 'ensemble', but an ensemble of three tolerates the loss of only one",
             help: Self.help,
             severity: .warning,
             in: runbook(Self.act("❶halt❶", "stop", "ensemble"))
@@ -33,7 +33,7 @@ import Testing
         let second = Self.act("❶two❶", "stop", "[ensemble[1]]")
         expectProblem(
             416,
-            "'two' stops a member while that of 'one' is still down, and a quorum of three bears the loss of one",
+            "'two' stops a member while the one stopped by 'one' is still down, but an ensemble of three tolerates the loss of only one",
             help: Self.help,
             severity: .warning,
             note: "the first is stopped here",

@@ -71,13 +71,13 @@ import Testing
             25,
             list,
             "❶steps.look.results.filter(r, !r.open).map(r, r.target)❶",
-            "put all of it in quotes; inside '{ }' and '[ ]' a comma ends a value"
+            "put the whole value in quotes; inside '{ }' and '[ ]' a comma ends a value"
         ),
         Mistake(
             25,
             list,
             "❶brokers.filter(n, n.serving)❶",
-            "put all of it in quotes; inside '{ }' and '[ ]' a comma ends a value"
+            "put the whole value in quotes; inside '{ }' and '[ ]' a comma ends a value"
         ),
         Mistake(
             301,
@@ -98,7 +98,7 @@ import Testing
             102,
             "role: zookeeper",
             "❶roles❶: [zookeeper]",
-            "did you mean 'role'? write zookeeper without making a list of it"
+            "did you mean 'role'? write zookeeper without the list"
         ),
         Mistake(
             117,
@@ -122,12 +122,12 @@ import Testing
         Mistake(102, "    if_failed: hand_over", "    ❶on_failure❶: hand_over", "did you mean 'if_failed'?"),
         Mistake(102, "    if_failed: hand_over", "    ❶catch❶: hand_over", "did you mean 'if_failed'?"),
         Mistake(101, "timeout: 5s", "timeout: ❶[5]❶", "write it with its unit, such as 'timeout: 30s'"),
-        Mistake(101, "next: done", "next: ❶[done]❶", "write done without making a list of it"),
+        Mistake(101, "next: done", "next: ❶[done]❶", "write done without the list"),
         Mistake(
             25,
             list,
             "❶steps.look.results.filter(r, !r.open).slice(0, 1)❶",
-            "put all of it in quotes; inside '{ }' and '[ ]' a comma ends a value"
+            "put the whole value in quotes; inside '{ }' and '[ ]' a comma ends a value"
         ),
         Mistake(
             12,
@@ -146,7 +146,7 @@ import Testing
             303,
             "pause: parameters.patience",
             "set: { x: '❶fast❶' }",
-            "a text has quotes of its own inside those of YAML: \"'fast'\""
+            "a string needs its own quotes inside the YAML quotes: \"'fast'\""
         ),
         Mistake(
             306,
@@ -158,7 +158,7 @@ import Testing
             124,
             "pause: parameters.patience",
             "pause: ❶duration('-5s')❶",
-            "write how long it may take, such as 'pause: 5m'"
+            "write a time limit, such as 'pause: 5m'"
         ),
         Mistake(
             307,
@@ -170,25 +170,25 @@ import Testing
             101,
             "pause: parameters.patience",
             "wait: ❶5s❶",
-            "'wait' looks until something is so; write 'pause: 5s' to let time pass"
+            "'wait' repeats a probe until a condition is true; write 'pause: 5s' for a fixed delay"
         ),
         Mistake(
             103,
             "targets: brokers, tcp: { port: broker }",
             "expect_targets: ❶3❶, tcp: { port: broker }",
-            "'expect_targets' counts the nodes that 'targets' names: write both, or neither"
+            "'expect_targets' counts the nodes in 'targets'; write both, or neither"
         ),
         Mistake(
             234,
             "pause: parameters.patience",
             "pause: 5s\n    timeout: ❶true❶",
-            "'deadline' bounds a step as a whole"
+            "use 'deadline' to limit the whole step"
         ),
         Mistake(
             307,
             condition,
             "❶steps.look.results.filter(r, r.open) > 0❶",
-            "write size(…) for how many there are"
+            "write size(…) to count its elements"
         ),
         Mistake(
             307,
@@ -218,9 +218,9 @@ import Testing
             "{ method: GET, url: \"http://a/b\", effect: reads, headers: { Authorization: \"Basic ${{ base64.encode(bytes('u:' + ❶parameters.token❶)) }}\" } }"
         expectProblem(
             255,
-            "the secret 'token' is put in as it is when this is sent, and nothing can be done to it",
+            "the secret 'token' cannot be used in a larger expression, because it is inserted only when the command is sent",
             help:
-                "write '${{ parameters.token }}' alone, and keep the text in the secret as it is to be sent, such as 'user:password' in base64",
+                "write only '${{ parameters.token }}', and store the secret in its final form, such as 'user:password' in base64",
             in: runbook("  - id: ask\n    request: \(request)", head: "parameters: { token: { type: secret } }")
         )
         expectProblems(

@@ -14,7 +14,7 @@ import Testing
     @Test func `a join asks for no more branches than there are`() {
         expectProblem(
             240,
-            "3 branches must succeed and there are only 2",
+            "3 branches must succeed, but there are only 2",
             help: "write 'join: all', or a number up to 2",
             in: runbook(
                 """
@@ -41,7 +41,7 @@ import Testing
         expectProblem(
             202,
             "step 'second' is not in this branch",
-            help: "a jump stays in its own list of steps",
+            help: "a step can only jump to a step in the same list",
             in: runbook(
                 """
                   - id: both
@@ -75,7 +75,7 @@ import Testing
         expectProblem(
             241,
             "there is no runbook 'nowhere'",
-            help: "it is looked for in 'nowhere.yaml'; write a name, or a path from this file's folder",
+            help: "expected it at 'nowhere.yaml'; write a name, or a path relative to this file",
             in: runbook("  - id: heal\n    call: { runbook: ❶nowhere❶ }")
         )
     }
@@ -94,13 +94,13 @@ import Testing
     @Test func `a runbook cannot call itself`() {
         let found = compile(MarkedSource(runbook("  - id: heal\n    call: { runbook: restart }"))).diagnostics
         #expect(found.map(\.code.number) == [242])
-        #expect(found.first?.message == "the call of 'restart' comes back to itself")
+        #expect(found.first?.message == "the call of 'restart' is recursive")
     }
 
     @Test func `calls are eight deep at most`() {
         let found = compile(MarkedSource(runbook("  - id: heal\n    call: { runbook: deep_1 }"))).diagnostics
         #expect(found.map(\.code.number) == [243])
-        #expect(found.first?.message == "the call of 'deep_8' is too deep")
+        #expect(found.first?.message == "the call of 'deep_8' is nested too deeply")
     }
 
     @Test func `a call gives the parameters that there are, each of its type`() {
@@ -113,13 +113,13 @@ import Testing
         expectProblem(
             245,
             "runbook 'restart_one' needs the parameter 'broker'",
-            help: "give it under 'with:'; it is text",
+            help: "add it under 'with:'; expected text",
             in: runbook("  - id: a\n    call: { runbook: ❶restart_one❶ }")
         )
         expectProblem(
             246,
-            "the parameter 'rest' is given string",
-            help: "it is a duration such as 30s; a text in an expression has quotes of its own: \"'text'\"",
+            "the parameter 'rest' cannot take string",
+            help: "expected a duration such as 30s; a string in an expression needs its own quotes: \"'text'\"",
             in: runbook(
                 "  - id: a\n    call: { runbook: restart_one, with: { broker: \"'x'\", ❶rest❶: \"'5s'\" } }"
             )
@@ -144,8 +144,8 @@ import Testing
     @Test func `only what acts is undone`() {
         expectProblem(
             234,
-            "'undo' means nothing beside 'pause'",
-            help: "only what acts can be undone: 'run', 'request' and 'call'",
+            "'undo' has no effect with 'pause'",
+            help: "only 'run', 'request' and 'call' can be undone",
             in: runbook(
                 "  - id: a\n    pause: 1s\n    ❶undo❶: { run: { local: true, command: [b], effect: changes } }"
             )
@@ -167,7 +167,7 @@ import Testing
         expectProblem(
             220,
             "the step has no targets",
-            help: "add 'targets: NAME' of a selection",
+            help: "add 'targets:' with the name of a selection",
             in: runbook(
                 """
                   - id: a
@@ -183,7 +183,7 @@ import Testing
     @Test func `a request says what it does, unless its method only reads`() throws {
         expectProblem(
             228,
-            "the command does not say what it does to its targets",
+            "the command needs an 'effect'",
             help: "add 'effect:' with one of \(EffectClass.allCases.map(\.rawValue).joined(separator: ", "))",
             in: runbook("  - id: a\n    ❶request❶: { method: POST, url: \"http://x/\" }")
         )
@@ -234,9 +234,9 @@ import Testing
     func `a secret stands nowhere where it is shown, kept or decided upon`(step: String) {
         expectProblem(
             255,
-            "the secret 'token' would be shown, kept or decided upon here",
+            "the secret 'token' cannot be used here, because it could be shown or stored",
             help:
-                "'${{ parameters.token }}' may stand in 'env' and 'stdin' of a command and in 'headers' and 'body' of a request",
+                "'${{ parameters.token }}' is allowed only in 'env' and 'stdin' of a command and in 'headers' and 'body' of a request",
             in: runbook("  - id: a\n    \(step)", head: Self.secret)
         )
     }

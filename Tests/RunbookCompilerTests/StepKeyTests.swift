@@ -52,13 +52,13 @@ import Testing
     @Test(arguments: [
         (
             "wait: { targets: nodes, tcp: { port: client }, until: result.open, timeout: 1m }",
-            "beside 'wait:', not in it"
+            "next to 'wait:', not inside it"
         ),
         (
             "for_each: { as: node, in: nodes, steps: [{ id: one, pause: 1s }] }",
-            "beside 'for_each:', not in it"
+            "next to 'for_each:', not inside it"
         ),
-        ("probe: { tcp: { port: client } }\n    targets: nodes", "in 'probe:', not beside it"),
+        ("probe: { tcp: { port: client } }\n    targets: nodes", "inside 'probe:', not next to it"),
     ])
     func `a key one level too deep or too high is one mistake`(lines: String, help: String) {
         let text = """
@@ -71,7 +71,7 @@ import Testing
             """
         let found = compile(MarkedSource(text)).diagnostics.filter { $0.severity == .error }
         #expect(found.map(\.code.number) == [102], "\(found.map(\.message))")
-        #expect(found.first?.help == "it stands \(help)")
+        #expect(found.first?.help == "it belongs \(help)")
     }
 
     @Test func `a port is a name or a number that there is`() {

@@ -29,8 +29,8 @@ import Testing
     @Test func `a wait that leads back to a restart cuts the recovery short`() {
         expectProblem(
             447,
-            "a broker that is not back after 2m may be reading its logs, and is restarted",
-            help: "give it 30m or more, and lead the end of that to a person",
+            "a broker that is not back after 2m is restarted, although it may be recovering its logs",
+            help: "allow 30m or more, and notify an operator after the timeout",
             severity: .warning,
             note: "it is restarted here",
             in: Self.restartLoop("❶2m❶")
@@ -72,8 +72,8 @@ import Testing
     @Test func `a roll of brokers looks at those whom it is for`() {
         expectProblem(
             448,
-            "'roll' rolls brokers and would not notice that clients are served worse",
-            help: "add a 'wait' to the loop that asks a canary or a monitor of the clients, with http or ssh",
+            "'roll' restarts brokers without checking the health of clients",
+            help: "add a 'wait' to the loop that checks a canary or a client monitor, with http or ssh",
             severity: .warning,
             note: "a broker is restarted here",
             in: Self.roll("tcp: { port: broker }, until: result.open")
@@ -118,8 +118,8 @@ import Testing
     @Test func `a message that is lost keeps nothing from being done`() {
         expectProblem(
             437,
-            "when the message of 'tell' cannot be delivered, 'start_member' is not done",
-            help: "leave 'if_failed' out: a message that is lost is in the journal, and the run goes on",
+            "if the notification of 'tell' cannot be delivered, 'start_member' does not run",
+            help: "remove 'if_failed': a failed delivery is recorded in the journal, and the run continues",
             severity: .warning,
             in: Self.told("❶if_failed❶: done")
         )
@@ -162,8 +162,8 @@ import Testing
     @Test func `epochs of two clusters have nothing to do with one another`() {
         expectProblem(
             429,
-            "'clear' destroys data, and nothing has asked whether the others are of the same cluster",
-            help: "ask for cluster_id, too, and go on only where it is cluster.id",
+            "'clear' destroys data without checking that the other members belong to the same cluster",
+            help: "add cluster_id to 'ask', and continue only if it equals cluster.id",
             severity: .warning,
             in: Self.wipe("srvr, disk_epoch")
         )
@@ -194,8 +194,8 @@ import Testing
     @Test func `what acts alone says what it must never do`() {
         expectProblem(
             449,
-            "this acts without asking anybody, and says nothing that could be proved of it first",
-            help: "add 'properties:' and run selfheal verify on them, or write autonomy: approve",
+            "the runbook acts without approval, and has no properties to verify",
+            help: "add 'properties:' (invariants) and check them with selfheal verify, or write autonomy: approve",
             severity: .warning,
             in: Self.automatic("❶automatic❶")
         )

@@ -34,7 +34,7 @@ import Testing
         )
         expectProblem(
             212,
-            "parameter 'mode' is no enum and has values",
+            "parameter 'mode' has 'values' but is not an enum",
             help: "write 'type: enum'",
             in: runbook("", head: "parameters:\n  mode: { type: string, values: [❶one❶, two] }")
         )
@@ -43,7 +43,7 @@ import Testing
     @Test func `autonomy is one of three words`() {
         expectProblem(
             104,
-            "'aprove' is no value of 'autonomy'",
+            "'aprove' is not a valid value for 'autonomy'",
             help: "did you mean 'approve'?",
             in: runbook("", head: "autonomy: ❶aprove❶")
         )
@@ -62,7 +62,7 @@ import Testing
         expectProblem(
             220,
             "the step has no targets",
-            help: "add 'targets: NAME' of a selection",
+            help: "add 'targets:' with the name of a selection",
             in: runbook("  - id: look\n    \(verb)")
         )
     }
@@ -74,9 +74,9 @@ import Testing
     @Test func `a local command has no targets`() {
         expectProblem(
             221,
-            "a local command has no targets",
+            "a local command cannot have targets",
             help: "take one of them out",
-            note: "it is local because of this",
+            note: "this makes the command local",
             in: runbook("  - id: act\n    run: { local: ❷true❷, targets: ❶ensemble❶, command: [ls], effect: reads }")
         )
     }
@@ -87,13 +87,13 @@ import Testing
         expectProblem(
             222,
             "'wait' has no timeout",
-            help: "say how long it may take: 'timeout: 10m'",
+            help: "add a time limit, such as 'timeout: 10m'",
             in: runbook("  - id: look\n    ❶wait❶: { targets: ensemble, zookeeper: {}, until: result.serving }")
         )
         expectProblem(
             222,
             "'approve' has no timeout",
-            help: "say how long it may take: 'timeout: 10m'",
+            help: "add a time limit, such as 'timeout: 10m'",
             in: runbook("  - id: ask\n    approve: ❶{ message: May I?, from: [role:sre], on_timeout: refused }❶")
         )
     }
@@ -101,14 +101,14 @@ import Testing
     @Test func `a gate says what silence means, in a word that is known`() {
         expectProblem(
             223,
-            "the gate does not say what silence means",
+            "'approve' needs 'on_timeout'",
             help: "add 'on_timeout: refused' or 'on_timeout: timed_out'",
             in: runbook("  - id: ask\n    approve: ❶{ message: May I?, from: [role:sre], timeout: 5m }❶")
         )
         expectProblem(
             104,
-            "'granted' is no value of 'on_timeout'",
-            help: "it is one of refused, timed_out",
+            "'granted' is not a valid value for 'on_timeout'",
+            help: "use one of refused, timed_out",
             in: runbook(
                 "  - id: ask\n    approve: { message: May I?, from: [role:sre], timeout: 5m, on_timeout: ❶granted❶ }"
             )
@@ -119,7 +119,7 @@ import Testing
     func `an approver is a role or a person`(text: String) {
         expectProblem(
             224,
-            "'\(text)' is nobody who could approve",
+            "'\(text)' is not a valid approver",
             help: "write 'role:sre' or 'person:ada'",
             in: runbook(
                 "  - id: ask\n    approve: { message: May I?, from: [❶'\(text)'❶], timeout: 5m, on_timeout: refused }"
@@ -130,15 +130,15 @@ import Testing
     @Test func `a list of channels names one`() throws {
         expectProblem(
             237,
-            "this 'notify' tells nobody: the list of channels is empty",
+            "this 'notify' sends no notification, because its list of channels is empty",
             help: "name a channel of the configuration, such as 'channels: [oncall]'",
             in: runbook("  - id: tell\n    notify: { channels: ❶[]❶, message: m }")
         )
         let gate = "approve: { message: m, from: [role:sre], timeout: 5m, on_timeout: refused"
         expectProblem(
             237,
-            "this 'approve' tells nobody: the list of channels is empty",
-            help: "name a channel of the configuration, such as 'channels: [oncall]', or take 'channels' out",
+            "this 'approve' sends no notification, because its list of channels is empty",
+            help: "name a channel of the configuration, such as 'channels: [oncall]', or remove 'channels'",
             in: runbook("  - id: ask\n    \(gate), channels: ❶[]❶ }")
         )
         _ = try plan(of: runbook("  - id: ask\n    \(gate) }"))
@@ -150,19 +150,19 @@ import Testing
         }
         expectProblem(
             225,
-            "2 approvals are needed and only 1 may give one",
+            "2 approvals are needed, but only 1 may approve",
             help: "name more people, or a role",
             in: gate("from: [person:ada], needed: ❶2❶")
         )
         expectProblem(
             225,
-            "2 approvals are needed and only 1 may give one",
+            "2 approvals are needed, but only 1 may approve",
             help: "name more people, or a role",
             in: gate("from: [person:ada, person:ada], needed: ❶2❶")
         )
         expectProblem(
             225,
-            "1 approvals are needed and only 0 may give one",
+            "1 approvals are needed, but only 0 may approve",
             help: "name more people, or a role",
             in: gate("from: ❶[]❶")
         )
@@ -173,7 +173,7 @@ import Testing
     @Test func `a choice says what happens otherwise`() {
         expectProblem(
             226,
-            "'choose' does not say what happens otherwise",
+            "'choose' needs 'otherwise'",
             help: "add '- otherwise: STEP'",
             in: runbook("  - id: route\n    choose: ❶[{ when: 1 > 0, next: done }]❶")
         )
@@ -182,8 +182,8 @@ import Testing
     static let act = "  - id: act\n    run: { targets: ensemble, service: zookeeper, do: start }"
 
     @Test func `a choice that leads to an act says what to do when it cannot tell`() {
-        let message = "a branch leads to an act, and an unknown condition is not provided for"
-        let help = "add '- if_unknown: STEP'; what cannot be told must not decide"
+        let message = "'choose' needs 'if_unknown' because a branch runs a command"
+        let help = "add '- if_unknown: STEP' to choose the step that follows if a condition is unknown"
         expectProblem(
             227,
             message,
@@ -216,7 +216,7 @@ import Testing
     @Test func `a command says what it does to its targets`() {
         expectProblem(
             228,
-            "the command does not say what it does to its targets",
+            "the command needs an 'effect'",
             help:
                 "add 'effect:' with one of reads, starts, stops, restarts, wipes, moves_data, promotes, fences, changes",
             in: runbook("  - id: act\n    ❶run❶: { targets: ensemble, command: [ls] }")
@@ -227,7 +227,7 @@ import Testing
         expectProblem(
             229,
             "the effect is 'stops', not 'reads'",
-            help: "'do' implies the effect: take 'effect' out",
+            help: "'do' implies the effect; remove 'effect'",
             in: runbook("  - id: act\n    run: { targets: ensemble, service: kafka, do: stop, effect: ❶reads❶ }")
         )
     }
@@ -235,8 +235,8 @@ import Testing
     @Test func `nothing is interpolated in a script`() {
         expectProblem(
             230,
-            "nothing is interpolated in a script",
-            help: "pass the value by 'env:' and use it as \"$NAME\"",
+            "'${{ }}' is not allowed in a script",
+            help: "pass the value in 'env:' and use it as \"$NAME\"",
             in: runbook(
                 """
                   - id: act
@@ -255,8 +255,8 @@ import Testing
     func `an environment variable has a name that sh knows`(name: String) {
         expectProblem(
             231,
-            "'\(name)' cannot name an environment variable",
-            help: "use letters, digits and '_', a digit not first",
+            "'\(name)' is not a valid environment variable name",
+            help: "use letters, digits and '_', and do not start with a digit",
             in: runbook("  - id: act\n    run: { targets: ensemble, script: ls, effect: reads, env: { ❶\(name)❶: x } }")
         )
     }
@@ -266,8 +266,8 @@ import Testing
         let user = become.contains("kafka,") ? "kafka" : become.filter { !"❶\"".contains($0) }
         expectProblem(
             531,
-            "'\(user)' cannot be become, or its folder of receipts is no absolute path",
-            help: "write a user's name: become: kafka, or become: { user: kafka, receipts: /var/lib/kafka/receipts }",
+            "'\(user)' is not a valid user for 'become', or its 'receipts' is not an absolute path",
+            help: "write become: kafka, or become: { user: kafka, receipts: /var/lib/kafka/receipts }",
             in: runbook("  - id: act\n    run: { targets: ensemble, command: [ls], effect: reads, become: \(become) }")
         )
     }
@@ -275,8 +275,8 @@ import Testing
     @Test func `nobody is become on the engine's own machine`() {
         expectProblem(
             234,
-            "'become' means nothing beside 'local'",
-            help: "let the command itself change the user, or leave 'become' out",
+            "'become' has no effect with 'local'",
+            help: "change the user in the command itself, or remove 'become'",
             in: runbook("  - id: act\n    run: { local: true, command: [ls], effect: reads, become: ❶kafka❶ }")
         )
     }
@@ -284,8 +284,8 @@ import Testing
     @Test func `an environment belongs to a command or a script`() {
         expectProblem(
             234,
-            "'env' means nothing beside 'service'",
-            help: "the inventory says how a service is commanded",
+            "'env' has no effect with 'service'",
+            help: "a service's commands are defined in the configuration",
             in: runbook("  - id: act\n    run: { targets: ensemble, service: kafka, do: stop, env: { ❶A❶: x } }")
         )
     }
@@ -315,7 +315,7 @@ import Testing
     func `an address to shake hands with has a host and a port`(address: String) {
         expectProblem(
             261,
-            "'\(address)' is no host with a port",
+            "'\(address)' is not a host and port",
             help: "write kafka1.example:9093, or [2001:db8::1]:9093",
             in: runbook("  - id: look\n    probe: { tls: { address: ❶\"\(address)\"❶ } }")
         )
@@ -324,8 +324,8 @@ import Testing
     @Test func `an object of management has a domain and properties`() {
         expectProblem(
             262,
-            "'java.lang.Memory' names no MBean",
-            help: "a name has a domain, a colon and properties: java.lang:type=Memory",
+            "'java.lang.Memory' is not a valid MBean name",
+            help: "write a domain, a colon and properties: java.lang:type=Memory",
             in: runbook(
                 "  - id: look\n    probe: { targets: ensemble, jmx: { port: 1, mbean: ❶java.lang.Memory❶, attribute: a } }"
             )
@@ -333,16 +333,16 @@ import Testing
     }
 
     @Test func `pods are named, or chosen by their labels`() {
-        let help = "write pod: kafka-0 for one, or selector: app=kafka for all that have the label"
+        let help = "write pod: kafka-0 for one pod, or selector: app=kafka for all pods with that label"
         expectProblem(
             134,
-            "which pods are meant?",
+            "the probe needs 'pod' or 'selector'",
             help: help,
             in: runbook("  - id: look\n    probe: { ❶kubernetes❶: { namespace: kafka } }")
         )
         expectProblem(
             134,
-            "one pod is asked about, or all with certain labels, not both",
+            "'pod' and 'selector' cannot be used together",
             help: help,
             in: runbook("  - id: look\n    probe: { ❶kubernetes❶: { namespace: kafka, pod: a, selector: b } }")
         )
@@ -350,8 +350,8 @@ import Testing
             let name = probe.split(separator: "❶", omittingEmptySubsequences: false)[1]
             expectProblem(
                 135,
-                "Kubernetes has nothing that is called '\(name)'",
-                help: "names there have small letters, digits, '-' and '.', such as kafka-0",
+                "'\(name)' is not a valid Kubernetes name",
+                help: "use lowercase letters, digits, '-' and '.', such as kafka-0",
                 in: runbook("  - id: look\n    probe: { kubernetes: { \(probe) } }")
             )
         }
@@ -364,8 +364,8 @@ import Testing
     func `metrics are asked over HTTP`(probe: String) {
         expectProblem(
             250,
-            "this is no address of HTTP",
-            help: "it begins with 'http://' or 'https://'",
+            "this is not an HTTP URL",
+            help: "begin it with 'http://' or 'https://'",
             in: runbook("  - id: look\n    probe: { \(probe) }")
         )
     }
@@ -373,9 +373,9 @@ import Testing
     @Test func `what is never repeated is never retried`() {
         expectProblem(
             233,
-            "a command that is never repeated cannot be retried",
+            "a command with 'repeat: never' cannot be retried",
             help: "take one of them out",
-            note: "it is never repeated because of this",
+            note: "this forbids repeating it",
             in: runbook(
                 """
                   - id: act
@@ -391,19 +391,19 @@ import Testing
             ("require: ❶1 > 0❶", "require", "use 'when' to skip the step"),
             (
                 "retry: ❶{ attempts: 3 }❶", "retry",
-                "only 'run' and 'request' are repeated; 'wait' looks again by itself"
+                "only 'run' and 'request' can be retried; 'wait' repeats its probe automatically"
             ),
             (
                 "verify: ❶{ tcp: { port: '1' }, expect: result.open }❶", "verify",
                 "only 'run' and 'request' are verified"
             ),
-            ("timeout: ❶5s❶", "timeout", "'deadline' bounds a step as a whole"),
+            ("timeout: ❶5s❶", "timeout", "use 'deadline' to limit the whole step"),
         ]
     )
     func `a guard beside a verb that does not look at it is a mistake`(line: String, key: String, help: String) {
         expectProblem(
             234,
-            "'\(key)' means nothing beside 'pause'",
+            "'\(key)' has no effect with 'pause'",
             help: help,
             in: runbook("  - id: rest\n    pause: 5s\n    \(line)")
         )
@@ -412,7 +412,7 @@ import Testing
     @Test func `a gate's timeout stands inside, and nothing follows a finish`() {
         expectProblem(
             234,
-            "'timeout' means nothing beside 'approve'",
+            "'timeout' has no effect with 'approve'",
             help: "write 'timeout' inside 'approve', beside 'on_timeout'",
             in: runbook(
                 "  - id: ask\n    approve: { message: Hm, from: [role:a], timeout: 5m, on_timeout: refused }\n    timeout: ❶5m❶"
@@ -420,15 +420,15 @@ import Testing
         )
         expectProblem(
             234,
-            "'next' means nothing beside 'choose'",
-            help: "its branches say where it leads",
+            "'next' has no effect with 'choose'",
+            help: "each branch sets its own next step",
             in: runbook(
                 "  - id: route\n    choose: [{ when: 1 > 0, next: done }, { otherwise: done }]\n    next: ❶done❶"
             )
         )
         expectProblem(
             234,
-            "'next' means nothing beside 'finish'",
+            "'next' has no effect with 'finish'",
             help: "'finish' ends the run",
             in: "runbook: mend\nsteps:\n  - id: end\n    finish: { outcome: failed }\n    next: ❶end❶\n"
         )
@@ -437,8 +437,8 @@ import Testing
     @Test func `a run does not cancel itself`() {
         expectProblem(
             104,
-            "'cancelled' is no value of 'outcome'",
-            help: "it is one of succeeded, not_needed, failed, escalated",
+            "'cancelled' is not a valid value for 'outcome'",
+            help: "use one of succeeded, not_needed, failed, escalated",
             in: "runbook: mend\nsteps:\n  - id: end\n    finish: { outcome: ❶cancelled❶ }\n"
         )
     }
@@ -446,8 +446,8 @@ import Testing
     @Test func `a loop goes over a list`() {
         expectProblem(
             235,
-            "the elements are int, not a list",
-            help: "give 'in' an expression that is a list",
+            "'in' is int, not a list",
+            help: "give 'in' an expression that returns a list",
             in: runbook(
                 "  - id: each\n    for_each: { as: n, in: ❶size(ensemble)❶ }\n    steps: [{ id: rest, pause: 5s }]"
             )
@@ -457,14 +457,14 @@ import Testing
     @Test func `words that only some probes know are told`() {
         expectProblem(
             104,
-            "'srv' is no value of 'ask'",
+            "'srv' is not a valid value for 'ask'",
             help: "did you mean 'srvr'?",
             in: runbook("  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [❶srv❶] } }")
         )
         expectProblem(
             104,
-            "'quadratic' is no value of 'backoff'",
-            help: "it is one of fixed, exponential",
+            "'quadratic' is not a valid value for 'backoff'",
+            help: "use one of fixed, exponential",
             in: runbook("\(Self.act)\n    retry: { attempts: 2, backoff: ❶quadratic❶ }")
         )
     }

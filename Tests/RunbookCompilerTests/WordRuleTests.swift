@@ -12,8 +12,8 @@ import Testing
     @Test func `a command is a list of words, and no shell reads it`() throws {
         expectProblem(
             407,
-            "'systemctl start zookeeper' is taken for the name of one program",
-            help: "write each word for itself: [systemctl, start, zookeeper]",
+            "'systemctl start zookeeper' is treated as the name of a single program",
+            help: "write each argument separately: [systemctl, start, zookeeper]",
             severity: .warning,
             in: runbook(
                 "  - id: act\n    run: { targets: ensemble, command: [❶systemctl start zookeeper❶], effect: starts }"
@@ -21,8 +21,8 @@ import Testing
         )
         expectProblem(
             407,
-            "'ps' gets '|' as a word, because no shell reads the command",
-            help: "write the whole as a 'script:', or as [sh, -c, \"…\"]",
+            "'ps' receives '|' as an argument, because no shell interprets the command",
+            help: "use 'script:', or write [sh, -c, \"…\"]",
             severity: .warning,
             in: runbook("  - id: look\n    probe: { targets: ensemble, ssh: { command: [ps, aux, ❶\"|\"❶, wc] } }")
         )
@@ -31,8 +31,8 @@ import Testing
     @Test func `nothing looks for the files that a pattern stands for`() {
         expectProblem(
             407,
-            "'rm' gets '/tmp/*.gz' as it stands, because no shell looks for such files",
-            help: "write the whole as a 'script:', or name the files",
+            "'rm' receives '/tmp/*.gz' literally, because no shell expands wildcards here",
+            help: "use 'script:', or list the files",
             severity: .warning,
             in: runbook(
                 "  - id: act\n    run: { targets: ensemble, command: [rm, -f, ❶\"/tmp/*.gz\"❶], effect: changes }"
@@ -55,7 +55,7 @@ import Testing
     func `braces of other tools go out as they stand`(text: String) {
         expectProblem(
             452,
-            "this goes out as it stands, not as the value of 'run.elapsed'",
+            "this is sent as literal text, not as the value of 'run.elapsed'",
             help: "write ${{ run.elapsed }}",
             severity: .warning,
             in: runbook("  - id: tell\n    notify: { channels: [c], message: \"${{ run.id }}: ❶\(text)❶.\" }")
@@ -99,7 +99,7 @@ import Testing
         expectProblem(
             453,
             "'pace' is never 'gentle'",
-            help: "it is one of 'slow', 'fast'",
+            help: "use one of 'slow', 'fast'",
             severity: .warning,
             in: Self.decide("parameters.pace != '❶gentle❶'")
         )

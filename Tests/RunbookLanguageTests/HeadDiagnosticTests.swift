@@ -12,7 +12,7 @@ import Testing
     @Test func `a list is no runbook`() {
         expectProblem(
             101,
-            "the runbook needs a mapping of keys to values, and this is a list",
+            "the runbook needs a mapping of keys to values, but this is a list",
             help: "a runbook begins with 'runbook: NAME' and has 'steps:'",
             in: "❶- look❶\n"
         )
@@ -21,7 +21,7 @@ import Testing
     @Test func `a misspelt key is told with the one that is meant`() {
         expectProblem(
             102,
-            "the runbook has no key 'severty'",
+            "unknown key 'severty' in the runbook",
             help: "did you mean 'severity'?",
             in: runbook(withHead: "❶severty❶: critical")
         )
@@ -30,8 +30,8 @@ import Testing
     @Test func `a key like no other is told with all that there are`() {
         expectProblem(
             102,
-            "a lock has no key 'colour'",
-            help: "it knows 'name', 'wait'",
+            "unknown key 'colour' in a lock",
+            help: "valid keys: 'name', 'wait'",
             in: runbook(withHead: "locks: [{ name: cluster, ❶colour❶: red }]")
         )
     }
@@ -39,7 +39,7 @@ import Testing
     @Test func `a misspelt key that is required is one mistake`() {
         expectProblem(
             102,
-            "a trigger has no key 'conditon'",
+            "unknown key 'conditon' in a trigger",
             help: "did you mean 'condition'?",
             in: runbook(withHead: "triggers:\n  - ❶conditon❶: size(ensemble) > 1")
         )
@@ -58,7 +58,7 @@ import Testing
         expectProblem(
             103,
             "the runbook needs 'steps'",
-            help: "list what the runbook does under 'steps:'",
+            help: "list the runbook's steps under 'steps:'",
             in: "❶runbook: mend❶\n"
         )
     }
@@ -70,7 +70,7 @@ import Testing
         expectProblem(
             111,
             "\(what) has no steps",
-            help: "list what is done: '- id: look' and a verb such as 'probe:'",
+            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
             in: key == "steps" ? "runbook: mend\n\(list)\n" : runbook(withHead: list)
         )
     }
@@ -78,14 +78,14 @@ import Testing
     @Test func `a severity is one of three words`() {
         expectProblem(
             104,
-            "'critcal' is no value of 'severity'",
+            "'critcal' is not a valid value for 'severity'",
             help: "did you mean 'critical'?",
             in: runbook(withHead: "severity: ❶critcal❶")
         )
         expectProblem(
             104,
-            "'terrible' is no value of 'severity'",
-            help: "it is one of info, warning, critical",
+            "'terrible' is not a valid value for 'severity'",
+            help: "use one of info, warning, critical",
             in: runbook(withHead: "severity: ❶terrible❶")
         )
     }
@@ -93,12 +93,12 @@ import Testing
     @Test(
         arguments: [
             ("30", "'30' has no unit", "write 30s, 30m or 30h"),
-            ("soon", "'soon' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
-            ("-5s", "'-5s' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
-            ("5 s", "'5 s' is no duration", "did you mean '5s'?"),
-            ("1,5h", "'1,5h' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
-            ("30s1m", "'30s1m' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
-            ("999999999999d", "'999999999999d' is no duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("soon", "'soon' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("-5s", "'-5s' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("5 s", "'5 s' is not a valid duration", "did you mean '5s'?"),
+            ("1,5h", "'1,5h' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("30s1m", "'30s1m' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
+            ("999999999999d", "'999999999999d' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
         ]
     )
     func `a duration has a unit`(text: String, message: String, help: String) {
@@ -109,8 +109,8 @@ import Testing
     func `a runbook's name is a plain word`(name: String) {
         expectProblem(
             108,
-            "'\(name)' cannot name a runbook",
-            help: "a name begins with a letter a-z and goes on with a-z, 0-9 and '_', at most 64 characters",
+            "'\(name)' is not a valid runbook name",
+            help: "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters",
             in: "runbook: ❶\(name)❶\nsteps:\n  - id: done\n    finish: { outcome: succeeded }\n"
         )
     }
@@ -118,8 +118,8 @@ import Testing
     @Test func `names that expressions use have no hyphen, the runbook's may`() {
         expectProblem(
             108,
-            "'zk-nodes' cannot name a selection",
-            help: "a name begins with a letter a-z and goes on with a-z, 0-9 and '_', at most 64 characters",
+            "'zk-nodes' is not a valid selection name",
+            help: "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters",
             in: runbook(withHead: "targets:\n  ❶zk-nodes❶: { role: zookeeper }")
         )
         let source = MarkedSource("runbook: mend-it\nsteps: [{ id: done, finish: { outcome: succeeded } }]\n")
@@ -130,7 +130,7 @@ import Testing
     func `a limit is a count per time`(text: String) {
         expectProblem(
             110,
-            "'\(text)' is no limit",
+            "'\(text)' is not a valid rate limit",
             help: "write '2 per 24h'",
             in: runbook(withHead: "triggers:\n  - condition: 1 > 0\n    limit: ❶\(text)❶")
         )
@@ -162,18 +162,18 @@ import Testing
         expectProblem(
             103,
             "parameter 'speed' needs 'type'",
-            help: "it is one of string, int, bool, duration, enum, secret",
+            help: "use one of string, int, bool, duration, enum, secret",
             in: runbook(withHead: "parameters:\n  speed: ❶{ default: 3 }❶")
         )
         expectProblem(
             104,
-            "'integer' is no value of 'type'",
-            help: "it is one of string, int, bool, duration, enum, secret",
+            "'integer' is not a valid value for 'type'",
+            help: "use one of string, int, bool, duration, enum, secret",
             in: runbook(withHead: "parameters:\n  speed: { type: ❶integer❶ }")
         )
         expectProblem(
             101,
-            "parameter 'speed' needs a mapping of keys to values, and this is a number",
+            "parameter 'speed' needs a mapping of keys to values, but this is a number",
             help: "write speed: { type: string }",
             in: runbook(withHead: "parameters:\n  speed: ❶3❶")
         )
@@ -182,14 +182,14 @@ import Testing
     @Test func `a selection is a mapping`() {
         expectProblem(
             101,
-            "selection 'ensemble' needs a mapping of keys to values, and this is text",
+            "selection 'ensemble' needs a mapping of keys to values, but this is text",
             help: "write ensemble: { role: NAME }",
             in: runbook(withHead: "targets:\n  ensemble: ❶zookeeper❶")
         )
         expectProblem(
             101,
-            "'targets' needs a mapping of names to selections, and this is a list",
-            help: "write 'NAME: …' for each, one below the other",
+            "'targets' needs a mapping of names to selections, but this is a list",
+            help: "write one 'NAME: …' per line",
             in: runbook(withHead: "targets: ❶[zookeeper]❶")
         )
     }
@@ -197,7 +197,7 @@ import Testing
     @Test func `only true and false are booleans`() {
         expectProblem(
             101,
-            "'mass_failure' needs true or false, and this is text",
+            "'mass_failure' needs true or false, but this is text",
             help: "write true or false, without quotes",
             in: runbook(withHead: "mass_failure: ❶\"true\"❶")
         )
@@ -208,13 +208,13 @@ import Testing
     @Test func `a property is of one of five kinds`() {
         expectProblem(
             118,
-            "this is no property",
-            help: "it is one of never, before, at_most, every_path, after_in_doubt, possible",
+            "unknown kind of property",
+            help: "use one of never, before, at_most, every_path, after_in_doubt, possible",
             in: runbook(withHead: "properties:\n  - ❶always: { step: done }❶")
         )
         expectProblem(
             118,
-            "this is no property",
+            "unknown kind of property",
             help: "did you mean 'every_path'?",
             in: runbook(withHead: "properties:\n  - ❶evry_path: { ends_within: 5m }❶")
         )
@@ -223,8 +223,8 @@ import Testing
     @Test func `a property is one property`() {
         expectProblem(
             119,
-            "a property says one thing, and this says two",
-            help: "make two properties of it, each with a '-'",
+            "a property can have only one kind, but this has two",
+            help: "split it into two properties, each with a '-'",
             note: "the first is here",
             in: runbook(
                 withHead: """

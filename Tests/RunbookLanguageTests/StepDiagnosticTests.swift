@@ -15,13 +15,13 @@ import Testing
     @Test func `steps are a list of mappings`() {
         expectProblem(
             101,
-            "'steps' needs a list of steps, and this is a mapping",
+            "'steps' needs a list of steps, but this is a mapping",
             help: "begin each step with '- id: NAME'",
             in: "runbook: mend\nsteps:\n  ❶look: { probe: { targets: x } }❶\n"
         )
         expectProblem(
             101,
-            "a step needs a mapping of keys to values, and this is text",
+            "a step needs a mapping of keys to values, but this is text",
             help: "begin each step with '- id: NAME'",
             in: "runbook: mend\nsteps:\n  - ❶look❶\n"
         )
@@ -45,8 +45,8 @@ import Testing
         )
         expectProblem(
             108,
-            "'Look' cannot name a step",
-            help: "a name begins with a letter a-z and goes on with a-z, 0-9 and '_', at most 64 characters",
+            "'Look' is not a valid step name",
+            help: "start with a letter a-z, then use a-z, 0-9 and '_', up to 64 characters",
             in: "runbook: mend\nsteps:\n  - id: ❶Look❶\n    finish: { outcome: succeeded }\n"
         )
     }
@@ -54,7 +54,7 @@ import Testing
     @Test func `an unknown key names the step and the key that is meant`() {
         expectProblem(
             102,
-            "step 'look' has no key 'tmeout'",
+            "unknown key 'tmeout' in step 'look'",
             help: "did you mean 'timeout'?",
             in: runbook(withStep: "probe: { targets: ensemble, tcp: { port: client } }\n❶tmeout❶: 5s")
         )
@@ -65,15 +65,15 @@ import Testing
             runbook(withStep: "choose: [{ when: e.all(n, ❶n.up)❶, next: look }, { otherwise: look }]")
         )
         let problem = shapeProblems(in: source).last
-        #expect(problem?.message == "a branch of 'choose' has no key 'n.up)'")
+        #expect(problem?.message == "unknown key 'n.up)' in a branch of 'choose'")
         #expect(problem?.span == source["❶"])
-        #expect(problem?.help == "inside '{ }' a comma begins the next key: quote a value that has one in it")
+        #expect(problem?.help == "inside '{ }' a comma starts the next key; quote a value that contains a comma")
     }
 
     @Test func `a step without a verb does nothing`() {
         expectProblem(
             112,
-            "step 'look' does nothing",
+            "step 'look' has no verb",
             help: "give it one of \(Self.verbs)",
             in: "runbook: mend\nsteps:\n  - ❶id: look\n    timeout: 5s❶\n"
         )
@@ -82,7 +82,7 @@ import Testing
     @Test func `a wrong verb is one mistake, and those in it are others`() {
         expectProblem(
             112,
-            "step 'look' does nothing: 'prob' is no verb",
+            "step 'look' has no verb: 'prob' is not a verb",
             help: "did you mean 'probe' instead of 'prob'?",
             in:
                 "runbook: mend\nsteps:\n  - id: look\n    ❶prob❶: { targets: ensemble, tcp: { port: 1 } }\n    next: look\n"
@@ -99,7 +99,7 @@ import Testing
         expectProblem(
             113,
             "step 'look' has two verbs: 'pause' and 'finish'",
-            help: "make two steps of it",
+            help: "split it into two steps",
             note: "the first is here",
             in: runbook(withStep: "❷pause❷: 5s\n❶finish❶: { outcome: succeeded }")
         )
@@ -109,7 +109,7 @@ import Testing
         for word in ["most", "0", "-1"] {
             expectProblem(
                 122,
-                "'\(word)' does not say how many branches must succeed",
+                "'\(word)' is not a valid value for 'join'",
                 help: "write 'join: all', 'join: any' or a number such as 'join: 2'",
                 in: runbook(withStep: "parallel: { join: ❶\(word)❶, branches: { a: [{ id: b, pause: 1s }] } }")
             )
@@ -126,7 +126,7 @@ import Testing
         expectProblem(
             111,
             "branch 'a' has no steps",
-            help: "list what is done: '- id: look' and a verb such as 'probe:'",
+            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
             in: runbook(withStep: "parallel: { branches: { a: ❶[]❶ } }")
         )
     }
@@ -135,7 +135,7 @@ import Testing
         expectProblem(
             103,
             "'call' needs 'runbook'",
-            help: "name it, or the file it is in: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'",
+            help: "give its name or file: 'runbook: restart_brokers' or 'runbook: ./restart_brokers.yaml'",
             in: runbook(withStep: "call: ❶{ with: { a: 1 } }❶")
         )
     }
@@ -143,7 +143,7 @@ import Testing
     @Test func `an undo is an act`() {
         expectProblem(
             112,
-            "the undo of 'look' does nothing",
+            "the undo of 'look' has no verb",
             help: "give it one of run, request, call",
             in: runbook(withStep: "run: { targets: a, command: [b], effect: changes }\nundo: ❶{ timeout: 5s }❶")
         )
@@ -152,8 +152,8 @@ import Testing
     @Test func `a name is asked for in one of two types`() {
         expectProblem(
             104,
-            "'MX' is no value of 'type'",
-            help: "it is one of A, AAAA",
+            "'MX' is not a valid value for 'type'",
+            help: "use one of A, AAAA",
             in: runbook(withStep: "probe: { dns: { name: a.example, type: ❶MX❶ } }")
         )
     }
@@ -163,13 +163,13 @@ import Testing
     @Test func `a run has something to run`() {
         expectProblem(
             115,
-            "'run' has nothing to run",
+            "'run' has no command",
             help: "give it 'service:' with 'do:', or 'command: [word, word]', or 'script: |'",
             in: runbook(withStep: "run: ❶{ targets: ensemble, effect: changes }❶")
         )
         expectProblem(
             115,
-            "'run' has nothing to run",
+            "'run' has no command",
             help: "give it 'service:' with 'do:', or 'command: [word, word]', or 'script: |'",
             in: runbook(withStep: "run: ❶{ targets: ensemble, command: [], effect: changes }❶")
         )
@@ -178,7 +178,7 @@ import Testing
     @Test func `a misspelt service is one mistake`() {
         expectProblem(
             102,
-            "'run' has no key 'servce'",
+            "unknown key 'servce' in 'run'",
             help: "did you mean 'service'?",
             in: runbook(withStep: "run: { targets: ensemble, ❶servce❶: kafka, do: start }")
         )
@@ -202,8 +202,8 @@ import Testing
     @Test func `a run has one thing to run`() {
         expectProblem(
             116,
-            "'run' has more than one thing to run",
-            help: "make two steps of it",
+            "'run' has more than one command",
+            help: "split it into two steps",
             note: "the first is here",
             in: runbook(
                 withStep: "run: { targets: e, ❷service❷: kafka, do: stop, ❶command❶: [true], effect: reads }"
@@ -214,8 +214,8 @@ import Testing
     @Test func `a command is a list of words`() {
         expectProblem(
             101,
-            "'command' needs a list of words, and this is text",
-            help: "write [systemctl, restart, kafka]: every element arrives as it is, and no shell reads it",
+            "'command' needs a list of words, but this is text",
+            help: "write [systemctl, restart, kafka]; each element is passed unchanged, without a shell",
             in: runbook(withStep: "run: { targets: e, command: ❶systemctl stop kafka❶, effect: stops }")
         )
     }
@@ -223,13 +223,13 @@ import Testing
     @Test func `an effect and a repetition are words that are known`() {
         expectProblem(
             104,
-            "'harmless' is no value of 'effect'",
-            help: "it is one of reads, starts, stops, restarts, wipes, moves_data, promotes, fences, changes",
+            "'harmless' is not a valid value for 'effect'",
+            help: "use one of reads, starts, stops, restarts, wipes, moves_data, promotes, fences, changes",
             in: runbook(withStep: "run: { targets: e, command: [ls], effect: ❶harmless❶ }")
         )
         expectProblem(
             104,
-            "'gaurded' is no value of 'repeat'",
+            "'gaurded' is not a valid value for 'repeat'",
             help: "did you mean 'guarded'?",
             in: runbook(withStep: "run: { targets: e, command: [ls], effect: reads, repeat: ❶gaurded❶ }")
         )
@@ -239,7 +239,7 @@ import Testing
     func `a number of targets is a number or a share`(key: String, text: String, example: String) {
         expectProblem(
             107,
-            "'\(text)' is no number of targets",
+            "'\(text)' is not a valid number of targets",
             help: "write '\(key): \(example)' or '\(key): 25%'",
             in: runbook(withStep: "run: { targets: e, service: kafka, do: stop, batch: { \(key): ❶\(text)❶ } }")
         )
@@ -249,7 +249,7 @@ import Testing
     func `an expected number of targets is a number or a range`(text: String) {
         expectProblem(
             109,
-            "'\(text)' is no number of targets to expect",
+            "'\(text)' is not a valid number or range of targets",
             help: "write 3 or 1..3",
             in: runbook(withStep: "run: { targets: e, expect_targets: ❶\(text)❶, service: kafka, do: stop }")
         )
@@ -260,13 +260,13 @@ import Testing
     @Test func `a probe says what to look at`() {
         expectProblem(
             117,
-            "'probe' does not say what to look at",
+            "'probe' has no probe",
             help: "give it one of tcp, http, tls, zookeeper, kafka, jmx, prometheus, kubernetes, dns, ssh",
             in: runbook(withStep: "probe: ❶{ targets: ensemble }❶")
         )
         expectProblem(
             102,
-            "'probe' has no key 'zokeeper'",
+            "unknown key 'zokeeper' in 'probe'",
             help: "did you mean 'zookeeper'?",
             in: runbook(withStep: "probe: { targets: ensemble, ❶zokeeper❶: { ask: [srvr] } }")
         )
@@ -275,8 +275,8 @@ import Testing
     @Test func `a probe looks at one thing`() {
         expectProblem(
             121,
-            "'probe' looks at two things",
-            help: "make two steps of it",
+            "'probe' has two probes",
+            help: "split it into two steps",
             note: "the first is here",
             in: runbook(withStep: "probe: { targets: e, ❷zookeeper❷: { ask: [srvr] }, ❶tcp❶: { port: client } }")
         )
@@ -285,7 +285,7 @@ import Testing
     @Test func `a verification says what it looks at and what it expects`() {
         expectProblem(
             117,
-            "'verify' does not say what to look at",
+            "'verify' has no probe",
             help: "give it one of tcp, http, tls, zookeeper, kafka, jmx, prometheus, kubernetes, dns, ssh",
             in: runbook(
                 withStep: "run: { targets: e, service: kafka, do: stop }\nverify: ❶{ expect: result.open }❶"
@@ -294,7 +294,7 @@ import Testing
         expectProblem(
             103,
             "'verify' needs 'expect'",
-            help: "say what the probe must show: expect: \"result.open\"",
+            help: "add the condition that the probe must meet: expect: \"result.open\"",
             in: runbook(
                 withStep: "run: { targets: e, service: kafka, do: stop }\nverify: ❶{ tcp: { port: broker } }❶"
             )
@@ -305,7 +305,7 @@ import Testing
         expectProblem(
             103,
             "'wait' needs 'until'",
-            help: "say what is waited for: until: \"result.serving\"",
+            help: "add the condition to wait for: until: \"result.serving\"",
             in: runbook(withStep: "wait: ❶{ targets: ensemble, tcp: { port: client } }❶\ntimeout: 5s")
         )
     }
@@ -316,7 +316,7 @@ import Testing
         expectProblem(105, "'30' has no unit", help: "write 30s, 30m or 30h", in: runbook(withStep: "pause: ❶30❶"))
         expectProblem(
             105,
-            "'5x' is no duration",
+            "'5x' is not a valid duration",
             help: "write 500ms, 30s, 5m, 2h, 1d or 1m30s",
             in: runbook(withStep: "pause: ❶5x❶")
         )
@@ -331,8 +331,8 @@ import Testing
         )
         expectProblem(
             101,
-            "'max_visits' needs a whole number, and this is text",
-            help: "write it in digits, without quotes and without a 0 in front",
+            "'max_visits' needs a whole number, but this is text",
+            help: "write it in digits, without quotes or a leading 0",
             in: runbook(withStep: "pause: 5s\nmax_visits: ❶often❶")
         )
     }
@@ -340,19 +340,19 @@ import Testing
     @Test func `choose is a list of branches`() {
         expectProblem(
             101,
-            "'choose' needs a list of branches, and this is a mapping",
+            "'choose' needs a list of branches, but this is a mapping",
             help: "write a list of '- when: …' with 'next:', and '- otherwise: STEP'",
             in: runbook(withStep: "choose:\n  ❶otherwise: look❶")
         )
         expectProblem(
             103,
             "a branch of 'choose' needs 'next'",
-            help: "say which step the branch leads to",
+            help: "add the step that this branch goes to",
             in: runbook(withStep: "choose:\n  - ❶when: 1 > 0❶\n  - otherwise: look")
         )
         expectProblem(
             102,
-            "a branch of 'choose' has no key 'othrwise'",
+            "unknown key 'othrwise' in a branch of 'choose'",
             help: "did you mean 'otherwise'?",
             in: runbook(withStep: "choose:\n  - { when: 1 > 0, next: look }\n  - ❶othrwise❶: look")
         )
@@ -362,9 +362,9 @@ import Testing
     func `choose answers each question once`(key: String) {
         expectProblem(
             120,
-            "'choose' has two '\(key)'",
+            "'choose' has '\(key)' twice",
             help: "take one of them out",
-            note: "the first leads here",
+            note: "the first is here",
             in: runbook(withStep: "choose:\n  - \(key): ❷look❷\n  - ❶\(key)❶: other")
         )
     }
@@ -373,19 +373,19 @@ import Testing
         expectProblem(
             103,
             "'for_each' needs 'as'",
-            help: "name the element: as: node",
+            help: "name the loop variable: as: node",
             in: runbook(withStep: "for_each: ❶{ in: ensemble }❶\nsteps:\n  - { id: rest, pause: 5s }")
         )
         expectProblem(
             103,
             "step 'look' needs 'steps'",
-            help: "list what is done for each element, beside 'for_each:'",
+            help: "list the steps for each element, next to 'for_each:'",
             in: "runbook: mend\nsteps:\n  - ❶id: look\n    for_each: { as: node, in: ensemble }❶\n"
         )
         expectProblem(
             111,
             "the loop has no steps",
-            help: "list what is done: '- id: look' and a verb such as 'probe:'",
+            help: "add a step, such as '- id: look' with a verb such as 'probe:'",
             in: runbook(withStep: "for_each: { as: node, in: ensemble }\nsteps: ❶[]❶")
         )
     }
@@ -394,7 +394,7 @@ import Testing
         expectProblem(
             103,
             "'retry' needs 'attempts'",
-            help: "say how often, 'attempts: 3', or for how long, 'within: 10m'",
+            help: "limit the attempts with 'attempts: 3', or the time with 'within: 10m'",
             in: runbook(withStep: "run: { targets: e, service: kafka, do: stop }\nretry: ❶{ initial: 5s }❶")
         )
     }
@@ -403,13 +403,13 @@ import Testing
         expectProblem(
             103,
             "'notify' needs 'message'",
-            help: "say what people read",
+            help: "add the text of the notification",
             in: runbook(withStep: "notify: ❶{ channels: [oncall] }❶")
         )
         expectProblem(
             101,
-            "'message' needs text, and this is a mapping",
-            help: "write text behind the key, without keys of its own",
+            "'message' needs text, but this is a mapping",
+            help: "write text directly after the key, without nested keys",
             in: runbook(withStep: "notify: { channels: [oncall], message: ❶{ run: 1 }❶ }")
         )
     }
@@ -419,7 +419,7 @@ import Testing
     @Test func `a list is no expression, and the help says how it becomes one`() {
         expectProblem(
             101,
-            "'targets' needs an expression, and this is a list",
+            "'targets' needs an expression, but this is a list",
             help: "in YAML, quote an expression that begins with a bracket, a brace or '!'",
             in: runbook(withStep: "probe: { targets: ❶[node]❶, tcp: { port: client } }")
         )

@@ -78,7 +78,7 @@ import Testing
         #expect(costly.count >= 8, "\(costly)")
     }
 
-    @Test(arguments: ["seed_cascade_timeline", "wikimedia_2016_restart_of_all"])
+    @Test(arguments: ["broker_cascade", "wikimedia_2016_restart_of_all"])
     func `what is sent at once is told from what is sent one after the other`(name: String) throws {
         let incident = try Self.incident(name)
         #expect(incident.unguarded.acts.contains { $0.hasSuffix(" (3 at once)") }, "\(incident.unguarded.acts)")

@@ -33,7 +33,7 @@ import Testing
         "path: [look, ...]",
         "avoids: [hand_over, not_needed]", "commands: [{ zk3: start zookeeper }]",
         "commands: [..., \"zk3: start zookeeper\"]",
-        "notices: [{ to: oncall, severity: info, says: serve again }]", "notices: [All of practice]",
+        "notices: [{ to: oncall, severity: info, says: serve again }]", "notices: [All members of practice]",
         "ends_within: 3m", "ends_after: 2m", "outcome: succeeded, reason: ''",
     ])
     func `what is so is expected rightly`(expectation: String) throws {
@@ -42,23 +42,23 @@ import Testing
     }
 
     @Test(arguments: [
-        ("outcome: escalated", "expected the outcome escalated, and it was succeeded"),
+        ("outcome: escalated", "expected the outcome escalated, but it was succeeded"),
         ("outcome: succeeded, reason: denied", "expected 'denied' in the reason, which is empty"),
-        ("path: [look, is_any_down, not_needed]", "path: expected the step 'not_needed', and there was 'may_i'"),
-        ("path: [is_any_down, ...]", "path: nobody expected 'look'"),
-        ("path: [look, ..., may_i]", "path: nobody expected 'start_each'"),
-        ("path: [..., hand_over, ...]", "path: expected the step 'hand_over', and there was nothing more"),
-        ("path: []", "path: nobody expected 'look'"),
+        ("path: [look, is_any_down, not_needed]", "path: expected the step 'not_needed', but found 'may_i'"),
+        ("path: [is_any_down, ...]", "path: unexpected 'look'"),
+        ("path: [look, ..., may_i]", "path: unexpected 'start_each'"),
+        ("path: [..., hand_over, ...]", "path: expected the step 'hand_over', but found nothing more"),
+        ("path: []", "path: unexpected 'look'"),
         ("avoids: [start]", "avoids: 'start_each[0]/start' was entered at T+2m10s"),
         ("avoids: [\"start#1\"]", "avoids: 'start_each[0]/start' was entered"),
-        ("commands: []", "commands: nobody expected 'zk3: start zookeeper'"),
+        ("commands: []", "commands: unexpected 'zk3: start zookeeper'"),
         ("commands: [{ zk2: start zookeeper }, ...]", "commands: expected the command 'zk2: start zookeeper'"),
         ("commands: [{ zk3: restart zookeeper }]", "commands: expected the command 'zk3: restart zookeeper'"),
-        ("notices: []", "notices: nobody expected 'info to oncall: All of practice serve again"),
+        ("notices: []", "notices: unexpected 'info to oncall: All members of practice are serving again"),
         ("notices: [{ severity: critical }]", "notices: expected the notice 'critical'"),
-        ("ends_within: 1m", "expected an end within 1m, and it took 2m"),
-        ("ends_after: 5m", "expected no end before 5m, and it took 2m"),
-        ("harm: true", "expected harm, and none was done"),
+        ("ends_within: 1m", "expected the run to end within 1m, but it took 2m"),
+        ("ends_after: 5m", "expected the run to take at least 5m, but it took 2m"),
+        ("harm: true", "expected harm, but the run caused none"),
     ])
     func `what is not so fails, with what was instead`(expectation: String, message: String) throws {
         let report = try Self.run(expecting: expectation)
@@ -69,7 +69,9 @@ import Testing
 
     @Test func `a run that has not ended has not ended in time`() throws {
         let report = try Self.run(expecting: "outcome: unfinished, ends_within: 2m", "until: 1m")
-        #expect(report.failures.map(\.message) == ["expected an end within 2m, and it had not ended after 50s"])
+        #expect(
+            report.failures.map(\.message) == ["expected the run to end within 2m, but it had not finished after 50s"]
+        )
     }
 
     // Goal: under a watch each run is held against what is expected, not all of them together, and not the last one alone.
@@ -102,7 +104,7 @@ import Testing
         }
         #expect(try failures("until: 6h") == [])
         let failed = try failures("commands: [{ on: kafka1, fails: 1 }]")
-        #expect(failed.count == 1 && failed[0].hasPrefix("expected the outcome succeeded, and run 1 of "), "\(failed)")
+        #expect(failed.count == 1 && failed[0].hasPrefix("expected the outcome succeeded, but run 1 of "), "\(failed)")
         #expect(failed.first?.hasSuffix(" was failed") == true)
     }
 
@@ -132,7 +134,7 @@ import Testing
     @Test func `a run that does not end fails, unless that is expected`() throws {
         let waiting = "until: 1m"
         let silent = try Self.run(expecting: "path: [look, ...]", waiting)
-        #expect(silent.failures.map(\.message).joined().contains("did not come to an end"))
+        #expect(silent.failures.map(\.message).joined().contains("did not finish"))
         let expected = try Self.run(expecting: "outcome: unfinished, reason: approval at may_i", waiting)
         #expect(expected.failures == [])
     }

@@ -62,7 +62,7 @@ import Testing
             #expect(tests.contains(line), "\(line)")
         }
         let report = try Self.report(tests).text()
-        let shown = try #require(blocks[index...].first { $0.text.contains("transitions walked") }).text
+        let shown = try #require(blocks[index...].first { $0.text.contains("transition coverage") }).text
         #expect(report.hasSuffix(shown), "\(report)")
     }
 }

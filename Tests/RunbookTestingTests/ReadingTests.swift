@@ -185,7 +185,7 @@ import Testing
         #expect(diagnostics.map(\.code.number) == [641, 641, 641, 641, 644])
         #expect(diagnostics.map(\.span) == ["❶", "❷", "❸", "❹", "❺"].map { source[$0] })
         #expect(diagnostics[0].help == "did you mean 'not_needed'?")
-        #expect(diagnostics[4].help == "it is left by granted, denied, unanswered")
+        #expect(diagnostics[4].help == "its transitions are granted, denied, unanswered")
     }
 
     @Test(arguments: [

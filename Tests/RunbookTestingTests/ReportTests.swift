@@ -33,9 +33,9 @@ import Testing
                 runbook.test.yaml
                   ✔ all is well: not_needed after 0s
                   ✘ a member & its "leader": escalated after 1m
-                      runbook.test.yaml:12: expected the outcome succeeded, and it was escalated: denied by ada
-                      runbook.test.yaml:12: path: expected the step 'start_each', and there was 'hand_over'
-                      runbook.test.yaml:12: commands: expected the command 'zk3: start zookeeper', and there was nothing more
+                      runbook.test.yaml:12: expected the outcome succeeded, but it was escalated: denied by ada
+                      runbook.test.yaml:12: path: expected the step 'start_each', but found 'hand_over'
+                      runbook.test.yaml:12: commands: expected the command 'zk3: start zookeeper', but found nothing more
 
                         expected             │ happened
                       = look                 │ T+10s        look
@@ -43,15 +43,15 @@ import Testing
                       = may_i                │ T+10s10ms    may_i
                       - start_each           │              –
                         ...                  │ T+1m10s10ms  hand_over
-                                             │ T+1m10s10ms  critical to oncall: Nothing was done: denied by ada
+                                             │ T+1m10s10ms  critical to oncall: No action taken: denied by ada
                         ...                  │ T+1m10s210ms give_up
                       - zk3: start zookeeper │              –
                       + succeeded            │ T+1m10s210ms escalated: denied by ada
 
-                runbook.yaml: 7 of 23 transitions walked, never walked:
+                runbook.yaml: transition coverage: 7 of 23, not covered:
                 """
         )
-        #expect(report.text().hasSuffix("1 of 2 cases passed, 1 failed; 16 transitions were never walked"))
+        #expect(report.text().hasSuffix("1 of 2 cases passed, 1 failed; 16 transitions are not covered"))
     }
 
     @Test func `the report for servers is well-formed and says the same`() throws {
@@ -81,7 +81,7 @@ import Testing
         #expect(parser.parse(), "\(report.junit)")
         #expect(reader.elements == ["testsuites": 1, "testsuite": 1, "testcase": 2, "failure": 1])
         #expect(reader.names == ["all is well", "a member & its \"leader\""])
-        #expect(reader.failure == "expected the outcome succeeded, and it was escalated: denied by ada")
+        #expect(reader.failure == "expected the outcome succeeded, but it was escalated: denied by ada")
         #expect(report.junit.contains("tests=\"2\" failures=\"1\" errors=\"0\""))
     }
 

@@ -59,7 +59,7 @@ import Testing
             """
         )
         let objection = try #require(TrialRun.objection(to: plan, in: Self.inventory))
-        #expect(objection.contains("with everything well did not come to an end"))
+        #expect(objection.contains("with a healthy cluster did not finish"))
     }
 
     @Test func `one that loses data may not`() throws {
@@ -79,6 +79,6 @@ import Testing
             """
         )
         let objection = try #require(TrialRun.objection(to: plan, in: Self.inventory))
-        #expect(objection.contains("did harm"))
+        #expect(objection.contains("caused harm"))
     }
 }

@@ -23,12 +23,12 @@ struct Mistake: CustomTestStringConvertible {
 
 @Suite struct YAMLDiagnosticTests {
     static let characters = [
-        Mistake("a: x❶\u{0}❶", 5, "the control character U+0000 cannot be in a YAML file"),
-        Mistake("a: ❶\u{9F}❶", 5, "the control character U+009F cannot be in a YAML file"),
-        Mistake("a: x❶\u{FEFF}❶", 5, "a byte order mark may stand only at the start of the file"),
+        Mistake("a: x❶\u{0}❶", 5, "the control character U+0000 is not allowed in a YAML file"),
+        Mistake("a: ❶\u{9F}❶", 5, "the control character U+009F is not allowed in a YAML file"),
+        Mistake("a: x❶\u{FEFF}❶", 5, "a byte order mark is allowed only at the start of the file"),
         Mistake("a: \"é❶\u{202E}❶\"", 6, "the invisible character U+202E changes the direction of the text around it"),
-        Mistake("a: x❶\u{2028}❶b", 7, "U+2028 ends a line for some programs and not for others"),
-        Mistake("a: x❶\u{85}❶b", 7, "U+0085 ends a line for some programs and not for others"),
+        Mistake("a: x❶\u{2028}❶b", 7, "U+2028 is a line break for some programs but not for others"),
+        Mistake("a: x❶\u{85}❶b", 7, "U+0085 is a line break for some programs but not for others"),
     ]
 
     static let documents = [
@@ -51,15 +51,19 @@ struct Mistake: CustomTestStringConvertible {
         Mistake(
             "a: &a {x: 1}\nb:\n  ❶<<❶: *a\n",
             16,
-            "'<<' merges keys that are written elsewhere, which this file may not do"
+            "the merge key '<<' is not allowed in this file"
         ),
-        Mistake("base: &base 1\nb: ❶*bace❶", 18, "no '&bace' stands above this alias"),
-        Mistake("a: &a [1, ❶*a❶]", 19, "'*a' stands inside the value that it repeats"),
-        Mistake("a: {❶b:1❶}", 26, "a space is missing behind the ':' in 'b:1'"),
+        Mistake("base: &base 1\nb: ❶*bace❶", 18, "the anchor '&bace' is not defined before this alias"),
+        Mistake("a: &a [1, ❶*a❶]", 19, "'*a' is inside the value that it refers to"),
+        Mistake("a: {❶b:1❶}", 26, "a space is missing after the ':' in 'b:1'"),
         Mistake("a: ❶\"❶one\nb: \"two\"\n", 24, "this double quote is never closed"),
         Mistake("a: [❶'❶one]\nb: 'two'\n", 24, "this single quote is never closed"),
-        Mistake("a: 1\n❶<<<<<<< HEAD❶\nb: 2\n=======\nb: 3\n>>>>>>> other\n", 34, "a merge left this line behind"),
-        Mistake("a:\n  - b: 1\n❶+❶ - b: 2\n    c: 3\n", 34, "a patch left this '+' behind"),
+        Mistake(
+            "a: 1\n❶<<<<<<< HEAD❶\nb: 2\n=======\nb: 3\n>>>>>>> other\n",
+            34,
+            "this line is a merge conflict marker"
+        ),
+        Mistake("a:\n  - b: 1\n❶+❶ - b: 2\n    c: 3\n", 34, "this '+' looks like a leftover from a patch"),
     ]
 
     static let indentation = [
@@ -68,9 +72,9 @@ struct Mistake: CustomTestStringConvertible {
         Mistake("a:\n  ❶\t❶b: 2", 21, "the line is indented with a tab"),
         Mistake("a: |\n❶\t❶x", 21, "the line is indented with a tab"),
         Mistake("a: 1\n  ❶b❶: 2", 22, "'b' is indented deeper than the line above allows"),
-        Mistake("a:\n   b: 1\n  ❶c❶: 2", 22, "the indentation of 'c' fits nothing above"),
-        Mistake("s:\n- id: a\n  x: 1\n ❶y❶: 2", 22, "the indentation of 'y' fits nothing above"),
-        Mistake("a:\n  - x\n ❶-❶ y", 22, "the indentation of '-' fits nothing above"),
+        Mistake("a:\n   b: 1\n  ❶c❶: 2", 22, "the indentation of 'c' does not match any line above"),
+        Mistake("s:\n- id: a\n  x: 1\n ❶y❶: 2", 22, "the indentation of 'y' does not match any line above"),
+        Mistake("a:\n  - x\n ❶-❶ y", 22, "the indentation of '-' does not match any line above"),
     ]
 
     static let syntax = [
@@ -82,39 +86,39 @@ struct Mistake: CustomTestStringConvertible {
         Mistake("a: [b: c❶:❶ d]", 23, "',' or ']' is missing here"),
         Mistake("a: ❶\"❶x\nb: 3\n", 24, "this double quote is never closed"),
         Mistake("a: ❶'❶x", 24, "this single quote is never closed"),
-        Mistake("a: ❶b: c❶", 25, "a value with ': ' in it must be quoted"),
-        Mistake("a: ❶\"b\": c❶", 25, "a value with ': ' in it must be quoted"),
+        Mistake("a: ❶b: c❶", 25, "a value that contains ': ' must be quoted"),
+        Mistake("a: ❶\"b\": c❶", 25, "a value that contains ': ' must be quoted"),
         Mistake("❶ab❶\ncd: 1", 26, "'ab' has no ':'"),
         Mistake("a: 1\n❶foo bar❶\nb: 2", 26, "'foo bar' has no ':'"),
-        Mistake("❶a:1❶\nb: 2", 26, "a space is missing behind the ':' in 'a:1'"),
-        Mistake("x: 1\n❶a:1❶\nb: 2", 26, "a space is missing behind the ':' in 'a:1'"),
-        Mistake("- a\n- ❶id:a❶\n  run: x\n", 26, "a space is missing behind the ':' in 'id:a'"),
+        Mistake("❶a:1❶\nb: 2", 26, "a space is missing after the ':' in 'a:1'"),
+        Mistake("x: 1\n❶a:1❶\nb: 2", 26, "a space is missing after the ':' in 'a:1'"),
+        Mistake("- a\n- ❶id:a❶\n  run: x\n", 26, "a space is missing after the ':' in 'id:a'"),
         Mistake("- a\n  ❶b❶: x\n", 22, "'b' is indented deeper than the line above allows"),
-        Mistake("[a] ❶b❶", 27, "there is more text behind the value"),
-        Mistake("\"a\"\n❶b❶", 27, "there is more text behind the value"),
+        Mistake("[a] ❶b❶", 27, "unexpected text after the value"),
+        Mistake("\"a\"\n❶b❶", 27, "unexpected text after the value"),
         Mistake("expect: ❶!result.open❶", 12, "the tag '!result.open' is not allowed"),
-        Mistake("a: \"x\" ❶y❶", 27, "there is more text behind the value"),
-        Mistake("a: 'it'❶s'❶  ", 27, "there is more text behind the value"),
+        Mistake("a: \"x\" ❶y❶", 27, "unexpected text after the value"),
+        Mistake("a: 'it'❶s'❶  ", 27, "unexpected text after the value"),
         Mistake("a: ❶-❶ x", 28, "a list cannot start on the line of its key"),
-        Mistake("a: 1\n❶- b❶", 28, "a list item cannot stand among keys"),
-        Mistake("- a\n❶b❶: 1", 28, "'b' cannot stand among the items of a list"),
+        Mistake("a: 1\n❶- b❶", 28, "unexpected list item in a mapping"),
+        Mistake("- a\n❶b❶: 1", 28, "unexpected 'b' among the items of a list"),
         Mistake(
             "a: ❶*base.monitoring❶ # c",
             18,
-            "'*base.monitoring' is no alias: a name has letters, digits, '-' and '_' only"
+            "'*base.monitoring' is not a valid alias: use only letters, digits, '-' and '_'"
         ),
         Mistake("a: ❶@❶x", 29, "an unquoted value cannot start with '@' like this"),
         Mistake("a: ❶`❶x`", 29, "an unquoted value cannot start with '`' like this"),
         Mistake("a: ❶*❶ * *", 29, "an unquoted value cannot start with '*' like this"),
         Mistake("a: ❶&❶& b", 29, "an unquoted value cannot start with '&' like this"),
         Mistake("a: ❶?❶ b", 29, "an unquoted value cannot start with '?' like this"),
-        Mistake("a: \"❶\\d❶\"", 30, "'\\d' is no escape of double quotes"),
-        Mistake("a: \"❶\\u❶D800\"", 30, "'\\u' is no escape of double quotes"),
-        Mistake("a: \"é ❶\\x❶1g\"", 30, "'\\x' is no escape of double quotes"),
-        Mistake("a: | ❶text❶", 31, "a text block cannot start like this"),
-        Mistake("a: |❶0❶\n x", 31, "a text block cannot start like this"),
-        Mistake("a: ❶]❶", 32, "this ']' closes nothing"),
-        Mistake("a: [x]❶]❶", 32, "this ']' closes nothing"),
+        Mistake("a: \"❶\\d❶\"", 30, "'\\d' is not a valid escape sequence"),
+        Mistake("a: \"❶\\u❶D800\"", 30, "'\\u' is not a valid escape sequence"),
+        Mistake("a: \"é ❶\\x❶1g\"", 30, "'\\x' is not a valid escape sequence"),
+        Mistake("a: | ❶text❶", 31, "invalid start of a text block"),
+        Mistake("a: |❶0❶\n x", 31, "invalid start of a text block"),
+        Mistake("a: ❶]❶", 32, "unmatched ']'"),
+        Mistake("a: [x]❶]❶", 32, "unmatched ']'"),
         Mistake("a: [1,❶,❶2]", 32, "there is no value before this ','"),
     ]
 
@@ -200,7 +204,7 @@ struct Mistake: CustomTestStringConvertible {
         let diagnostics = YAMLDocument.parse(source.file, features: .configuration).diagnostics
         #expect(diagnostics.map(\.code.number) == [17])
         #expect(diagnostics.first?.span == source["❶"])
-        #expect(diagnostics.first?.message == "'<<' can merge mappings only, and this is a number")
+        #expect(diagnostics.first?.message == "'<<' can merge only mappings, but this is a number")
     }
 
     @Test(arguments: ["", "\n\n", "# only a comment\n", "---\n", "\u{FEFF}", "---\n...\n"])

@@ -46,7 +46,7 @@ import Testing
     @Test func `the warning says who would read it how`() {
         #expect(
             Diagnostic.ambiguousScalar(Self.scalar("no")).message
-                == "'no' is text here, and a boolean to older YAML readers"
+                == "'no' is text here, but older YAML parsers read it as a boolean"
         )
     }
 }

@@ -107,7 +107,7 @@ import Testing
             let root = try #require(YAMLDocument.parse(file).root)
             let strange = TestFileReader.read(root).diagnostics.filter { $0.code.number == 601 }
             let help = try #require(strange.first?.help, "\(text)")
-            try #require(help.hasPrefix("it knows "), "\(help)")
+            try #require(help.hasPrefix("valid keys: "), "\(help)")
             let keys = help.split(separator: "'", omittingEmptySubsequences: false).enumerated()
             known[mapping, default: []].formUnion(keys.filter { $0.offset % 2 == 1 }.map { String($0.element) })
         }

@@ -83,12 +83,12 @@ import Testing
     @Test(arguments: [
         ("SHA256:cKcb1Zd6gXvQ0PjnU6xPOeBvUEB0nYj3TxbcYn8Qm5o", "is a fingerprint, which cannot be pinned"),
         ("zk1 \(hostKey)", "begins with the host's name"),
-        ("ssh-dss AAAA", "is of no type that is accepted"),
-        ("ssh-ed25519", "is cut off or damaged"),
-        (String(hostKey.dropLast()), "is cut off or damaged"),
-        (String(hostKey.dropLast(4)), "is cut off or damaged"),
-        (hostKey.replacing("AAAAC3", with: "AAAA?3"), "is cut off or damaged"),
-        (hostKey.replacing("ssh-ed25519", with: "ssh-rsa"), "says ssh-rsa, and its bytes are of another type"),
+        ("ssh-dss AAAA", "has an unsupported type"),
+        ("ssh-ed25519", "is truncated or corrupt"),
+        (String(hostKey.dropLast()), "is truncated or corrupt"),
+        (String(hostKey.dropLast(4)), "is truncated or corrupt"),
+        (hostKey.replacing("AAAAC3", with: "AAAA?3"), "is truncated or corrupt"),
+        (hostKey.replacing("ssh-ed25519", with: "ssh-rsa"), "is labelled ssh-rsa, but its content has another type"),
         ("", "is empty"),
     ])
     func `a host key that is none is refused, and why`(text: String, problem: String) {

@@ -39,7 +39,7 @@ let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITF
               - { name: you, unix_user: "ops", roles: [sre] }
               - { name: dana, roles: [sre] }
               - { name: lin, roles: [sre] }
-            security: { speak_for_others: true }   # anybody may approve for anybody: for practice alone
+            security: { speak_for_others: true }   # only for the lab
             notifications: { channels: { oncall: { kind: file, path: "/lab/notices.jsonl" } } }
             store: { folder: "/lab/store" }
 

@@ -58,7 +58,7 @@ import Testing
                       signing_key: "***"       # selfheal.yaml:6, from ${file:key}
                     chat:
                       kind: slack              # selfheal.yaml:7
-                      url: "${CHAT}"           # selfheal.yaml:7, from ${CHAT}, which is not there
+                      url: "${CHAT}"           # selfheal.yaml:7, from ${CHAT}, which is not set
                 monitoring:
                   interval: 20s                # selfheal.yaml:8
                   up_after: 3                  # selfheal.yaml:12

@@ -72,7 +72,7 @@ import Testing
         #expect(Service.ledger(folder) == ["by hand"])
         let line = OperatorClient(configuration: service.engine.configuration)
         let why = try await line.send(.why(runbook: "write_down"))
-        #expect(why.text.contains("asked for run \(binding.run)"), "\(why)")
+        #expect(why.text.contains("requested run \(binding.run)"), "\(why)")
         try await service.stop()
     }
 
@@ -80,9 +80,9 @@ import Testing
         let folder = try Service.folder()
         let service = try await Service(folder, people: true)
         let missing = try await self.ask(service, Self.slow, ["size": .string("small")])
-        #expect(self.refusal(missing)?.text == "'event' must be given, and is text")
+        #expect(self.refusal(missing)?.text == "'event' is required; expected text")
         let wrong = try await self.ask(service, Self.slow, ["event": .string("x"), "size": .string("huge")])
-        #expect(self.refusal(wrong)?.text == "'size' must be given, and is one of small, large")
+        #expect(self.refusal(wrong)?.text == "'size' is required; expected one of small, large")
         let steps = Self.slow.replacingOccurrences(of: "role:sre", with: "role:nobody")
         let unfit = try await self.ask(service, steps, ["event": .string("x"), "size": .string("small")])
         #expect(self.refusal(unfit)?.kind == .askedWrongly)
@@ -101,7 +101,7 @@ import Testing
             return
         }
         let second = try await self.ask(service, Self.slow, parameters)
-        #expect(self.refusal(second)?.text == "'slow' has not ended: \(binding.run)")
+        #expect(self.refusal(second)?.text == "'slow' is still running: \(binding.run)")
         let third = try await self.ask(service, Self.slow, parameters, isAnyway: true)
         #expect(self.refusal(third) == nil)
         let line = OperatorClient(configuration: service.engine.configuration)

@@ -74,7 +74,7 @@ import Testing
         book.flush(within: .seconds(60))
         let numbers = written.all.compactMap { Int($0) }
         let note = written.all.first {
-            $0.hasSuffix("lines left out here: the log is not taken as fast as it is written")
+            $0.hasSuffix("lines dropped here, because the log's reader is too slow")
         }
         #expect(numbers == Array(0..<numbers.count))
         #expect(note?.hasPrefix("\(101 - numbers.count) ") == true)

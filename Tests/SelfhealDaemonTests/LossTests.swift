@@ -56,7 +56,7 @@ import Testing
             let note = #","annotations":{"a":"\#(String(repeating: "x", count: 1_100))"}"#
             let alerts = (0...1_000).map { Self.alert("e\($0)", more: note) }.joined(separator: ",")
             let answer = try await Self.post(alerts, to: service)
-            #expect(answer == "taken: 1001, known: 0, over: 0\n")
+            #expect(answer == "accepted 1001, duplicate 0, resolved 0\n")
         }
     }
 
@@ -91,13 +91,13 @@ import Testing
         try await Self.withService(watch: "alert_expiry: 1s\n  \(Self.maintenance)") { service, _ in
             for round in 1...2 {
                 let answer = try await Self.post(Self.alert("a"), to: service)
-                #expect(answer == "taken: 1, known: 0, over: 0\n")
+                #expect(answer == "accepted 1, duplicate 0, resolved 0\n")
                 _ = try await Service.wait("expires") { try await service.engine.waitingAlerts().isEmpty ? true : nil }
                 #expect(service.lines.count { $0.event == "alert_expired" } == round)
             }
             _ = try await Self.post(Self.alert("a", "resolved"), to: service)
             let late = try await Self.post(Self.alert("a"), to: service)
-            #expect(late == "taken: 0, known: 1, over: 0\n")
+            #expect(late == "accepted 0, duplicate 1, resolved 0\n")
         }
     }
 
@@ -111,7 +111,7 @@ import Testing
             }
             _ = try await Self.post(Self.alert("a", "resolved", more: ""), to: service)
             let again = try await Self.post(alert, to: service)
-            #expect(again == "taken: 1, known: 0, over: 0\n")
+            #expect(again == "accepted 1, duplicate 0, resolved 0\n")
         }
     }
 
@@ -133,7 +133,7 @@ import Testing
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)
         #expect(try await service.logs("run_ended") == "run \(run) ended cancelled")
-        try await Self.waitForNotice("A notice of the daemon did not reach", in: folder)
+        try await Self.waitForNotice("A notification from the daemon did not reach", in: folder)
         let metrics = try await RawClient.get(port: service.port, "/metrics").text
         #expect(metrics.contains(#"selfheal_notice_failures_total{channel="broken"} 2"#))
         try await service.stop()

@@ -34,7 +34,10 @@ import Testing
         for round in 0..<3 {
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a", "b"]))
             #expect(answer.status == 200)
-            #expect(answer.text == (round == 0 ? "taken: 2, known: 0, over: 0\n" : "taken: 0, known: 2, over: 0\n"))
+            #expect(
+                answer.text
+                    == (round == 0 ? "accepted 2, duplicate 0, resolved 0\n" : "accepted 0, duplicate 2, resolved 0\n")
+            )
         }
         let strange = #"{"version":"4","alerts":[{"status":"firing","labels":{"alertname":"Other"}}]}"#
         #expect(try await RawClient.post(port: service.port, "/alertmanager", strange).status == 200)
@@ -81,7 +84,7 @@ import Testing
             let service = try await Service(folder)
             try await Self.wait(for: ["a", "b", "c"], in: folder)
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a", "b", "c"]))
-            #expect(answer.text == "taken: 0, known: 3, over: 0\n")
+            #expect(answer.text == "accepted 0, duplicate 3, resolved 0\n")
             try await service.stop()
         }
         #expect(Service.ledger(folder) == ["a", "b", "c"])
@@ -94,7 +97,7 @@ import Testing
         for event in ["a", "b", "c", "d"] {
             let service = try await Service(folder, triggers: triggers)
             let answer = try await RawClient.post(port: service.port, "/alertmanager", Self.message([event]))
-            #expect(answer.text == "taken: 1, known: 0, over: 0\n")
+            #expect(answer.text == "accepted 1, duplicate 0, resolved 0\n")
             if event == "c" {
                 try await Self.wait(for: ["c"], in: folder)
             }
@@ -121,13 +124,13 @@ import Testing
         // The same delivery, whatever is in it.
         let other = #"{"event_id":"another"}"#
         let again = try await RawClient.post(port: service.port, "/webhooks/told", other, headers: right)
-        #expect(again.text == "taken: 0, known: 1, over: 0\n")
+        #expect(again.text == "accepted 0, duplicate 1, resolved 0\n")
         try await Self.wait(for: ["w"], in: folder)
         // So it is with its end, which would otherwise end what has begun since.
         let (end, key) = (#"{"event_id":"w","status":"resolved"}"#, right.merging(["Idempotency-Key": "two"]) { $1 })
         for over in [1, 0] {
             let answer = try await RawClient.post(port: service.port, "/webhooks/told", end, headers: key)
-            #expect(answer.text == "taken: 0, known: 0, over: \(over)\n")
+            #expect(answer.text == "accepted 0, duplicate 0, resolved \(over)\n")
         }
         try await service.stop()
         try FileManager.default.removeItem(atPath: folder)
@@ -148,9 +151,9 @@ import Testing
             return try await RawClient.post(port: service.port, "/webhooks/signed", body, headers: headers)
         }
         #expect(try await post(now, signing: "{}").status == 401)
-        #expect(try await post(now - 3_600, signing: body).text.contains("compare the clocks"))
-        #expect(try await post(now, signing: body).text == "taken: 1, known: 0, over: 0\n")
-        #expect(try await post(now, signing: body).text == "taken: 0, known: 1, over: 0\n")
+        #expect(try await post(now - 3_600, signing: body).text.contains("check both clocks"))
+        #expect(try await post(now, signing: body).text == "accepted 1, duplicate 0, resolved 0\n")
+        #expect(try await post(now, signing: body).text == "accepted 0, duplicate 1, resolved 0\n")
         #expect(try await RawClient.post(port: service.port, "/webhooks/signed", body).status == 401)
         try await Self.wait(for: ["s"], in: folder)
         try await service.stop()
@@ -226,7 +229,7 @@ import Testing
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change { throw Service.NotHappened(description: "it is wrong") }
-        #expect(try await service.logs("configuration_kept").contains("the earlier one is kept"))
+        #expect(try await service.logs("configuration_kept").contains("the previous one stays in use"))
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"]))
         try await Self.wait(for: ["a"], in: folder)
         service.change {
@@ -263,7 +266,7 @@ import Testing
         service.change {
             (try Service.configuration("\(folder)/elsewhere"), [try Service.runbook(folder)])
         }
-        #expect(try await service.logs("configuration_kept").contains("takes a restart"))
+        #expect(try await service.logs("configuration_kept").contains("needs a restart"))
         try await service.stop()
         try FileManager.default.removeItem(atPath: folder)
     }
@@ -283,9 +286,9 @@ import Testing
             reading.trouble(at: Instant(milliseconds: seconds * 1_000), nodes: nodes, staleAfter: .seconds(30))
         }
         #expect(trouble(105) == nil)
-        #expect(trouble(111) == "the watch has done nothing for 11s")
+        #expect(trouble(111) == "the daemon has made no progress for 11s")
         reading.handled = Instant(milliseconds: 145_000)
-        #expect(trouble(145) == "no look at a node has come to an end for 45s")
+        #expect(trouble(145) == "no probe has completed for 45s")
         #expect(trouble(145, nodes: 0) == nil)
     }
 
@@ -295,7 +298,7 @@ import Testing
         let before = try RawClient(port: service.port)
         #expect(ListeningSocket.fail(port: service.port))
         let ended = try await service.logs("listening_ended")
-        #expect(ended.contains("does not listen on 127.0.0.1, port \(service.port) any more"))
+        #expect(ended.contains("server stopped listening on 127.0.0.1, port \(service.port)"))
         let answer = try await Service.wait("listens again") {
             try? await RawClient.get(port: service.port, "/metrics")
         }

@@ -42,7 +42,7 @@ import Testing
         }
         await store.close()
         let service = try await Service(folder, watch: "\nretention: { age: 7d }")
-        #expect(try await service.logs("forgotten") == "2 runs forgotten, as 'retention' says: older than 7d")
+        #expect(try await service.logs("forgotten") == "pruned 2 runs according to 'retention': older than 7d")
         try await service.stop()
         let left = try RunStore.open(folder: "\(folder)/store", mode: .readOnly)
         #expect(try await left.runs(.latest(10)).map(\.id) == ["old-2"])
@@ -54,10 +54,10 @@ import Testing
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change { throw Service.NotHappened(description: "it is wrong") }
-        #expect(try await service.logs("configuration_kept").contains("'selfheal config check' says it again"))
+        #expect(try await service.logs("configuration_kept").contains("run 'selfheal config check'"))
         service.change { (try Service.configuration(folder), [try Service.runbook(folder)]) }
         _ = try await service.logs("configuration")
-        let lines = service.lines.filter { $0.message.contains("the earlier one is kept") }
+        let lines = service.lines.filter { $0.message.contains("the previous one stays in use") }
         #expect(lines.map(\.event) == ["configuration_kept"])
         try await service.stop()
         try FileManager.default.removeItem(atPath: folder)

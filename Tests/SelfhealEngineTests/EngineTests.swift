@@ -58,7 +58,7 @@ import Testing
         let error = await #expect(throws: EngineError.self) {
             _ = try await line.send(.cancel(run: "run-1", because: ""))
         }
-        #expect(error?.message == "run run-1 has not begun: 'selfheal resume run-1' begins it")
+        #expect(error?.message == "run run-1 has not started; start it with 'selfheal resume run-1'")
     }
 
     @Test func `an operator's word reaches the engine through the socket, and the idle store without one`() async throws
@@ -205,7 +205,7 @@ import Testing
         let pipe = await #expect(throws: EngineError.self) {
             _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
-        #expect(pipe?.message.contains("\(path) is no file") == true)
+        #expect(pipe?.message.contains("\(path) is not a regular file") == true)
         unlink(path)
         try Data("sesame\n".utf8).write(to: URL(filePath: path))
         defer { try? FileManager.default.removeItem(atPath: path) }

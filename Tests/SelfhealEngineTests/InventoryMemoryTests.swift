@@ -25,13 +25,13 @@ import Testing
         configuration.inventory.nodes.removeLast(3)
         let second = try Engine.open(configuration)
         let freeze = try #require(try await second.compareNodes())
-        #expect(freeze.because.hasPrefix("the configuration has lost 3 of its 5 nodes at once (n3, n4, n5)"))
+        #expect(freeze.because.hasPrefix("3 of 5 nodes were removed from the configuration at once (n3, n4, n5)"))
         #expect(try await second.freeze() == freeze)
         #expect(try await second.compareNodes() == nil)
 
         configuration.inventory.nodes = []
         try second.reconfigure(configuration)
-        #expect(try await second.compareNodes()?.because.contains("; besides, the configuration has lost 2") == true)
+        #expect(try await second.compareNodes()?.because.contains("; also, 2 of") == true)
         await second.close()
     }
 }

@@ -136,7 +136,7 @@ import Testing
     func `it may not when the quorum would go with it`(effect: String) async throws {
         let ending = try await self.send(effect, seeing: ["zk1": true, "zk2": true])
         let reason =
-            "without zk1 there would be no quorum: 1 of the other 2 voters serve, and it takes 2 (zk3 cannot be seen)"
+            "without zk1 there would be no quorum: 1 of the other 2 voters are serving, and the quorum is 2 (zk3 is unreachable)"
         #expect(ending == .notSent(reason: reason))
     }
 
@@ -190,7 +190,7 @@ import Testing
             Issue.record("the second was sent: \(second)")
             return
         }
-        #expect(reason.contains("zk1 is being acted upon"))
+        #expect(reason.contains("zk1 has a command in progress"))
         hand.end.continuation.finish()
         #expect(await first.ending == Self.done)
     }
@@ -221,7 +221,7 @@ import Testing
             return
         }
         #expect(
-            reason.hasPrefix("without zk1 3 of 3 nodes like it would not be known to serve, which is 100 % and above")
+            reason.hasPrefix("without zk1, 3 of 3 nodes in its peer group would be down or unknown")
         )
         // One that does not serve takes nothing along, and a person answers for what a person asked for.
         #expect(try await self.stop(seeing: ["zk1": false, "zk2": false, "zk3": false], of: 3) == Self.done)
@@ -279,7 +279,7 @@ import Testing
         let ending = await commands.run(try Self.act("restarts", on: inventory), on: inventory["zk1"]) { _ in }.ending
         #expect((ending == Self.done) == isSent)
         if case .notSent(let reason) = ending {
-            #expect(reason.contains("too few replicas in sync for writes to 12 partitions"))
+            #expect(reason.contains("12 partitions would have too few in-sync replicas"))
         }
     }
 

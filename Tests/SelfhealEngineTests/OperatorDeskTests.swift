@@ -32,7 +32,7 @@ import Testing
         let first = try await desk.answer(self.vote(), from: "ada-user", about: run)
         #expect(first == .done("ada approved 'allow': 1 of 2"))
         let again = try await desk.answer(self.vote(), from: "ada-user", about: run)
-        #expect(again == .refused("the vote of ada does not count: they have voted already"))
+        #expect(again == .refused("the vote of ada does not count: they have already voted"))
         let second = try await desk.answer(self.vote(), from: "lin-user", about: run)
         #expect(second == .done("lin approved 'allow': 2 of 2"))
         let late = try await desk.answer(self.vote(), from: "you", about: run)
@@ -75,17 +75,22 @@ import Testing
         let desk = OperatorService(configuration: Fixture().configuration)
         let run = try self.atGate()
         let stranger = try await desk.answer(self.vote(), from: "mallory", about: run)
-        #expect(!stranger.isDone && stranger.text.contains("'mallory' is nobody in the configuration"))
+        #expect(!stranger.isDone && stranger.text.contains("'mallory' is not listed in the configuration"))
         let nobody = try await desk.answer(self.vote(), from: nil, about: run)
         #expect(!nobody.isDone)
         let guest = try await desk.answer(self.vote(), from: "guest-user", about: run)
-        #expect(guest == .refused("the vote of guest does not count: they are not among those who may answer"))
+        #expect(guest == .refused("the vote of guest does not count: they are not an eligible approver"))
         let ventriloquist = try await desk.answer(self.vote(as: "lin"), from: "ada-user", about: run)
-        #expect(ventriloquist == .refused("speaking for somebody else is for the practice cluster alone"))
+        #expect(
+            ventriloquist
+                == .refused(
+                    "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
+                )
+        )
         let other = try await desk.answer(self.vote(digest: "sha256:other"), from: "ada-user", about: run)
-        #expect(!other.isDone && other.text.contains("for something else than the gate shows"))
+        #expect(!other.isDone && other.text.contains("not match the open approval"))
         let elsewhere = try await desk.answer(self.vote("act"), from: "ada-user", about: run)
-        #expect(elsewhere == .refused("run run-1 does not wait for an approval at 'act': open is 'allow'"))
+        #expect(elsewhere == .refused("run run-1 is not waiting for approval at 'act': open is 'allow'"))
         #expect(try await run.machine().openGates.first?.grantedBy == [])
         let cancel = OperatorRequest.cancel(run: "run-1", because: "")
         #expect(try await desk.answer(cancel, from: "mallory", about: run).isDone == false)
@@ -98,7 +103,7 @@ import Testing
         let known = try await desk.answer(self.vote(as: "lin"), from: "ada-user", about: run)
         #expect(known == .done("lin approved 'allow': 1 of 2"))
         let unknown = try await desk.answer(self.vote(as: "bo"), from: "ada-user", about: run)
-        #expect(unknown == .refused("nobody is called 'bo'; people are ada, guest, lin, you"))
+        #expect(unknown == .refused("unknown person 'bo'; available: ada, guest, lin, you"))
     }
 
     @Test func `a cancel says what is in flight, and an ended run is said to have ended`() async throws {
@@ -106,7 +111,7 @@ import Testing
         let run = try self.atGate()
         let cancel = OperatorRequest.cancel(run: "run-1", because: "enough")
         let first = try await desk.answer(cancel, from: "ada-user", about: run)
-        #expect(first == .done("run run-1 is being cancelled; nothing is in flight"))
+        #expect(first == .done("run run-1 is being cancelled; no command is running"))
         let second = try await desk.answer(cancel, from: "ada-user", about: run)
         #expect(second == .refused("run run-1 has ended: cancelled"))
     }
@@ -115,6 +120,6 @@ import Testing
         let desk = OperatorService(configuration: Fixture().configuration)
         let settle = OperatorRequest.settle(run: "run-1", step: "act", target: nil, happened: true, because: "I looked")
         let answer = try await desk.answer(settle, from: "ada-user", about: try self.atGate())
-        #expect(answer == .refused("'act' of run run-1 is not in doubt: nothing of it is"))
+        #expect(answer == .refused("'act' of run run-1 is not in doubt: the run has no command in doubt"))
     }
 }

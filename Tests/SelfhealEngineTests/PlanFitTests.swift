@@ -67,7 +67,7 @@ import Testing
     @Test func `a service without a command is told with the services there are`() throws {
         let misfit = try #require(try self.misfits(self.run("solr")).first)
         #expect(misfit.message == "there is no command to start 'solr' on n1, n2, n3")
-        #expect(misfit.help.hasSuffix("services there: app"))
+        #expect(misfit.help.hasSuffix("available services: app"))
         #expect(misfit.place == Place(line: 8, column: 9))
         #expect(misfit.word == "solr")
         #expect(!misfit.isWarning)
@@ -75,7 +75,7 @@ import Testing
 
     @Test func `a node that cannot be reached is no target of a command`() throws {
         let misfits = try self.misfits(self.run("app"), isReachable: false)
-        #expect(misfits.map(\.message) == ["commands cannot be sent to n1, n2, n3: the configuration does not say how"])
+        #expect(misfits.map(\.message) == ["commands cannot be sent to n1, n2, n3: SSH access is not configured"])
     }
 
     @Test func `of computed targets only what fits none is surely wrong`() throws {
@@ -93,7 +93,7 @@ import Testing
     func `a port that no target has is told before anybody asks there`(verb: String) throws {
         let misfit = try #require(try self.misfits("  - id: look\n    \(verb)\n    timeout: 10s").first)
         #expect(misfit.message == "there is no port 'ap' on n1, n2, n3")
-        #expect(misfit.help == "ports of this configuration: app; a number up to 65535 will do, too")
+        #expect(misfit.help == "available ports: app; you can also use a number up to 65535")
     }
 
     @Test func `a port may be a number`() throws {
@@ -103,14 +103,14 @@ import Testing
     @Test func `a channel that is not there is told`() throws {
         let steps = "  - id: tell\n    notify: { channels: [pager, oncall], message: hello }"
         let misfits = try self.misfits(steps)
-        #expect(misfits.map(\.message) == ["nobody can be told by 'pager': the configuration has no such channel"])
-        #expect(misfits.map(\.help) == ["channels there: oncall"])
+        #expect(misfits.map(\.message) == ["the configuration has no channel 'pager'"])
+        #expect(misfits.map(\.help) == ["available channels: oncall"])
         #expect(misfits.map(\.word) == ["pager"])
     }
 
     @Test func `pods cannot be asked about where nobody says where Kubernetes is`() throws {
         let misfits = try self.misfits("  - id: look\n    probe: { kubernetes: { namespace: kafka, pod: kafka-0 } }")
-        #expect(misfits.map(\.message) == ["the configuration does not say where Kubernetes is asked"])
+        #expect(misfits.map(\.message) == ["the address of the Kubernetes API is not configured"])
     }
 
     @Test func `an empty selection is a warning, and one error for all steps that are about it`() throws {
@@ -120,7 +120,8 @@ import Testing
         #expect(misfits.map(\.isWarning) == [false])
         #expect(misfits[0].selection == "all")
         #expect(
-            misfits[0].message == "'all' is empty: no node has the role 'nothing', and steps need one: look, look_again"
+            misfits[0].message
+                == "'all' is empty: no node has the role 'nothing', but these steps need a target: look, look_again"
         )
         let guarded = try self.misfits(look + "\n    when: size(all) > 0", targets: "all: { role: nothing }")
         #expect(guarded.map(\.isWarning) == [true])
@@ -129,7 +130,7 @@ import Testing
     @Test func `a node that is named and not there is an error`() throws {
         let look = "  - id: look\n    probe: { targets: all, tcp: { port: app } }"
         let misfits = try self.misfits(look, targets: "all: { nodes: [n1, n9] }")
-        #expect(misfits.map(\.message) == ["'all' names the node 'n9', which is not there"])
+        #expect(misfits.map(\.message) == ["'all' names the node 'n9', which is not in the configuration"])
         #expect(!misfits[0].isWarning)
     }
 
@@ -138,26 +139,38 @@ import Testing
         let targets =
             "all: { nodes: [\"${{ parameters.host }}\"] }\nparameters: { host: { type: string } }"
         let misfits = try self.misfits(look, targets: targets, parameters: ["host": .string("n9")])
-        #expect(try self.misfits(look, targets: targets).allSatisfy { !$0.message.contains("which is not there") })
-        #expect(misfits.map(\.message).first == "'all' names the node 'n9', which is not there")
+        #expect(
+            try self.misfits(look, targets: targets).allSatisfy {
+                !$0.message.contains("which is not in the configuration")
+            }
+        )
+        #expect(misfits.map(\.message).first == "'all' names the node 'n9', which is not in the configuration")
         #expect(misfits.first?.isWarning == false)
     }
 
     @Test func `a role that nobody has, and a person who is not there`() throws {
-        #expect(try self.misfits(self.gate("from: [role:boss]")).map(\.message) == ["nobody has the role 'boss'"])
+        #expect(
+            try self.misfits(self.gate("from: [role:boss]")).map(\.message) == [
+                "no entry of 'people:' has the role 'boss'"
+            ]
+        )
         #expect(try self.misfits(self.gate("from: [person:zoe]")).map(\.message) == ["'people:' has no 'zoe'"])
     }
 
     @Test func `more approvals than people who may give them`() throws {
         let misfits = try self.misfits(self.gate("from: [role:sre], needed: 3"))
-        #expect(misfits.map(\.message) == ["3 of role:sre must approve, and there are 2"])
+        #expect(
+            misfits.map(\.message) == [
+                "the step needs 3 approvals from role:sre, but the configuration has 2 eligible approvers"
+            ]
+        )
         #expect(try self.misfits(self.gate("from: [role:sre, role:manager], needed: 3")) == [])
     }
 
     @Test func `who starts the run does not count`() throws {
         let steps = self.gate("from: [role:sre], needed: 2")
         let misfit = try #require(try self.misfits(steps, by: "ada").first)
-        #expect(misfit.message.contains("ada, who starts the run"))
+        #expect(misfit.message.contains("the requester ada"))
         #expect(try self.misfits(steps, by: "bo") == [])
     }
 }

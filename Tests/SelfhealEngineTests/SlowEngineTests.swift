@@ -40,7 +40,7 @@ import Testing
         }
         #expect(try await line.send(Self.cancel) == .done("at last"))
         let texts = told.withLock { $0 }
-        #expect(texts == ["the engine has not answered yet; it is waited for up to 300 seconds"])
+        #expect(texts == ["the engine has not responded yet; waiting up to 300 seconds"])
         await server.stop()
     }
 
@@ -57,7 +57,7 @@ import Testing
             _ = try await line.send(Self.cancel)
         }
         #expect(error?.message.hasPrefix("the engine has not answered: ") == true, "\(error?.message ?? "")")
-        #expect(error?.message.contains("'selfheal resume' goes on with them") == true)
+        #expect(error?.message.contains("continue its runs with 'selfheal resume'") == true)
         letGo.finish()
         await server.stop()
     }

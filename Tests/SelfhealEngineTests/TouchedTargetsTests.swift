@@ -137,13 +137,14 @@ import Testing
     @Test func `a run changes as many targets as it may, and is told why it may not change the next`() async throws {
         let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perRun: 2))
         #expect(driven.sent == ["n1", "n2"])
-        #expect(driven.refused == ["this run has changed 2 targets already, and 2 are the most for one run"])
+        #expect(driven.refused == ["this run has already changed 2 targets, and the blast-radius limit per run is 2"])
     }
 
     @Test func `of one failure domain it changes fewer`() async throws {
         let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perDomain: 1))
         #expect(driven.sent == ["n1"])
-        let reason = "this run has changed 1 target of north/a already, and 1 are the most for one failure domain"
+        let reason =
+            "this run has already changed 1 target in north/a, and the blast-radius limit per failure domain is 1"
         #expect(driven.refused == [reason])
     }
 
@@ -165,7 +166,7 @@ import Testing
         #expect(try await self.refusal(by: touched, of: "n3") == nil)
         #expect(
             try await self.refusal(by: touched, of: "n4")
-                == "this run has changed 3 targets already, and 3 are the most for one run"
+                == "this run has already changed 3 targets, and the blast-radius limit per run is 3"
         )
         #expect(try await self.refusal(by: touched, of: "n2") == nil)
     }
@@ -243,7 +244,7 @@ import Testing
             events += news
             effects = try news.flatMap { try machine.handle($0) }
         }
-        let reason = "this run has changed 2 targets already, and 2 are the most for one run"
+        let reason = "this run has already changed 2 targets, and the blast-radius limit per run is 2"
         #expect(
             answers.dropLast() == [
                 .exited(status: 200), .exited(status: 200), .exited(status: 200), .exited(status: 200),
@@ -282,7 +283,7 @@ import Testing
         let second = try await self.drive(binding, Self.two, ledger: ledger, at: now)
         #expect(second.sent == ["n1", "n2"])
         let reason =
-            "all runs together have changed 2 targets within 10m, and 2 are the most; one more may be in 10m"
+            "runs have changed 2 targets within 10m, and the blast-radius limit is 2; the next change is allowed in 10m"
         #expect(second.refused == [reason])
         let later = try await self.drive(binding, Self.two, ledger: ledger, at: Instant(milliseconds: 700_000))
         #expect(later.sent == ["n1", "n2"])
@@ -301,6 +302,9 @@ import Testing
         let limits = BlastRadiusLimits(together: SharedBlastRadiusLimits(perDomain: 1, window: .minutes(10)))
         let driven = try await self.drive(try Self.binding(), limits)
         #expect(driven.sent == ["n1"])
-        #expect(driven.refused.first?.contains("changed 1 target of north/a within 10m, and 1 are the most") == true)
+        #expect(
+            driven.refused.first?.contains("changed 1 target in north/a within 10m, and the blast-radius limit is 1")
+                == true
+        )
     }
 }

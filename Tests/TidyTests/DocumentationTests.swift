@@ -42,7 +42,7 @@ import Testing
             let folder = URL(fileURLWithPath: path).deletingLastPathComponent().relativePath
             for link in try Checkout.text(of: path).matches(of: /\]\(([^)#: ]+)[^): ]*\)/) {
                 let target = folder.isEmpty || folder == "." ? "\(link.output.1)" : "\(folder)/\(link.output.1)"
-                #expect(Checkout.has(target), "\(path) points at \(link.output.1), which is not there")
+                #expect(Checkout.has(target), "\(path) points at \(link.output.1), which does not exist")
             }
         }
     }

@@ -122,7 +122,7 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
             } ?? true
         let watchers = self.state.withLock { state -> [CheckedContinuation<Void, Never>] in
             if !hasBegun {
-                state.complaints.append("\(act.effect) was sent before its beginning was durable")
+                state.complaints.append("\(act.effect) was sent before the start was durable")
             }
             guard state.receipts[act.effect] == nil else {
                 return []
@@ -168,7 +168,7 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
             return true
         }
         guard isKnown else {
-            return CommandReport(.inDoubt(reason: "it leaves no receipt"))
+            return CommandReport(.inDoubt(reason: "the command leaves no receipt"))
         }
         return await self.waitForEnd(act.effect)
     }
@@ -221,8 +221,8 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
                 state.ledger.last { $0.effect == effect }.flatMap { state.outputs[$0.summary] } ?? ""
             }
             return CommandReport(ending, standardOutput: text, standardError: text)
-        case .sealed: return CommandReport(.notSent(reason: "it never began, and cannot any more"))
-        case .running, nil: return CommandReport(.inDoubt(reason: "the engine ended while it ran"))
+        case .sealed: return CommandReport(.notSent(reason: "it never started, and can no longer start"))
+        case .running, nil: return CommandReport(.inDoubt(reason: "the engine stopped while the command was running"))
         }
     }
 

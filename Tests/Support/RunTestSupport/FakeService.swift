@@ -56,7 +56,7 @@ package final class FakeService: RequestRunner {
 
     package func inquire(_ act: Action) async -> CommandReport {
         guard act.repeating != .never else {
-            return CommandReport(.inDoubt(reason: "a request leaves no receipt"))
+            return CommandReport(.inDoubt(reason: "a request cannot use receipts"))
         }
         return await self.send(act)
     }
