@@ -103,7 +103,7 @@ class Approver:
         self.work = None
 
     def hear(self, line):
-        if "allow_rebuild: waits for" in line:
+        if "allow_rebuild: waiting for" in line:
             self.work = threading.Thread(target=self.approve, daemon=True)
             self.work.start()
 
