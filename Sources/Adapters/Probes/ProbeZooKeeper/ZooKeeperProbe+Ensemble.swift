@@ -41,7 +41,7 @@ extension ZooKeeperProbe {
                 report.serving = nil
                 report.problems.append(
                     "the member serves no clients, but a follower does: the leader is this member (with leaderServes=no) or "
-                        + "\(addresses.joined(separator: " or ")); configure the port 'admin' (AdminServer) to tell them apart"
+                        + "\(addresses.joined(separator: " or ")); configure the port 'admin' (AdminServer) to distinguish them"
                 )
                 return report
             }

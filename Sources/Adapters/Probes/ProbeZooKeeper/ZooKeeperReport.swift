@@ -217,7 +217,7 @@ extension ZooKeeperReport {
         let claims = Set(all.compactMap(\.serving))
         let refusals = clientPort.filter { $0.answered == false }.count
         if claims.count > 1 {
-            self.problems.append("the answers disagree on whether the member serves; it is changing state")
+            self.problems.append("the responses disagree on whether the member is serving; it is changing state")
         } else if refusals > 0, clientPort.contains(where: { $0.answered == nil }) {
             // One port that refuses one connection and swallows another: a firewall, or a process just ending.
             self.problems.append("the client port refused one connection and did not respond on another")

@@ -252,7 +252,7 @@ extension Diagnostic {
             message: "the simulation of '\(runbook)' was stopped after \(time): too many events",
             span: span,
             notes: waitsFor.map { Note(message: "it is waiting for \($0)") },
-            help: "look for a wait with a very short 'every', or shorten the scenario's 'until'"
+            help: "check for a wait with a very short 'every', or shorten the scenario's 'until'"
         )
     }
 

@@ -182,7 +182,7 @@ extension Simulation {
         case "choose", "notify", "finish", "set": break
         case "run" where title == nil: break
         case "wait" where title == nil: self.note(.step, step: key, self.awaited(at: key))
-        case "probe" where title == nil: self.note(.step, step: key, "looks")
+        case "probe" where title == nil: self.note(.step, step: key, "probes")
         case "pause" where title == nil: self.note(.step, step: key, "pauses")
         default: self.note(.step, step: key, title ?? verb)
         }

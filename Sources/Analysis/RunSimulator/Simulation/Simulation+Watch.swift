@@ -168,7 +168,7 @@ extension Simulation {
         case .health(let node, let news, _):
             let facts = self.monitored.place(of: node).flatMap { self.watch?.seen[$0] }
             let isHalfAlive = news == .down && facts?["answered"] == .bool(true)
-            self.note(.monitor, target: node, isHalfAlive ? "answers and does not serve" : news.text)
+            self.note(.monitor, target: node, isHalfAlive ? "responds but is not serving" : news.text)
         case .blind(let unseen, let all):
             self.note(.monitor, "\(unseen) of \(all) nodes are unreachable: no run will start")
         case .sighted: self.note(.monitor, "more than half of the nodes are reachable again")

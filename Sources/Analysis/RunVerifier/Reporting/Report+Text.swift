@@ -59,8 +59,9 @@ extension VerificationReport {
         let seconds = Double(took.components.seconds) + Double(took.components.attoseconds) / 1e18
         let rate = seconds > 0 ? Int(Double(self.exploration.states) / seconds) : 0
         var lines = [
-            "assumed   \(self.nodes) nodes, \(self.beginnings) initial states; at most \(assumed.faults) "
-                + "faults, \(assumed.lies) wrong or missing probe results, \(assumed.crashes) engine crashes, "
+            "assumed   \(self.nodes.counted("node")), \(self.beginnings.counted("initial state")); at most "
+                + "\(assumed.faults.counted("fault")), \(assumed.lies.counted("wrong or missing probe result")), "
+                + "\(assumed.crashes) engine \(assumed.crashes == 1 ? "crash" : "crashes"), "
                 + "\(assumed.cancelWords); approvers answer \(assumed.approvalWords)\(self.printWords)",
             "explored  \(self.exploration.states) states, \(self.exploration.transitions) transitions, "
                 + "\(self.exploration.desks) run states, \(self.exploration.worlds) cluster states; \(rate) states "
@@ -143,7 +144,7 @@ extension VerificationReport {
         let violated = self.items.count { if case .violated = $0.verdict { true } else { false } }
         let open = self.items.count { if case .open = $0.verdict { true } else { false } }
         if violated > 0 {
-            return "\(plan.runbook): \(violated) of \(self.items.count) properties are violated"
+            return "\(plan.runbook): \(violated) of \(self.items.count) properties violated"
         }
         guard open == 0 else {
             return "\(plan.runbook): \(open) of \(self.items.count) properties could not be decided"
@@ -209,7 +210,8 @@ extension VerificationReport {
 
 extension Assumptions {
     fileprivate var cancelWords: String {
-        "\(self.cancels) cancels" + (self.cancels == 0 ? "" : " (a cancelled run need not notify or reach any step)")
+        self.cancels.counted("cancellation")
+            + (self.cancels == 0 ? "" : " (a cancelled run need not notify or reach any step)")
     }
 
     fileprivate var approvalWords: String {

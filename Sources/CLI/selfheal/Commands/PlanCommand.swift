@@ -227,7 +227,7 @@ extension PlanPreview.Step {
             )
         }
         if case .notify(let action) = self.state.action {
-            lines.append("tells   \(action.channels.joined(separator: ", "))")
+            lines.append("notify  \(action.channels.joined(separator: ", "))")
         }
         return lines
     }

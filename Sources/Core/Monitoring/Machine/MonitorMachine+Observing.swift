@@ -13,7 +13,8 @@ extension MonitorMachine {
     private static let planningPause = Milliseconds.seconds(1)
 
     mutating func tellWhatItWouldDo(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
-        var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. Trigger: \(reason)."
+        var text = "'\(runbook.name)' would start, but it has 'autonomy: observe'. "
+        text += "\(self.troubles(of: runbook))Trigger: \(reason)."
         if self.plannedAt[runbook.name].map({ $0 + Self.planningPause <= self.now }) ?? true {
             self.plannedAt[runbook.name] = self.now
             text += " \(self.plan(runbook, parameters))"

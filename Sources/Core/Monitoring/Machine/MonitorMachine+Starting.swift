@@ -58,7 +58,11 @@ extension MonitorMachine {
             self.tellThatItIsRefused(runbook, reason, why)
         case .hold(let why, let until, _):
             self.holdUntil[runbook.name] = until
-            self.tellThatItWaits(runbook, "'\(runbook.name)' is delayed: \(why). Trigger: \(reason)", until: until)
+            self.tellThatItWaits(
+                runbook,
+                "'\(runbook.name)' is delayed: \(why). \(self.troubles(of: runbook))Trigger: \(reason)",
+                until: until
+            )
             self.decide(runbook.decision(.held, at: self.now, "\(reason); \(why)"))
         }
     }
@@ -124,7 +128,7 @@ extension MonitorMachine {
     }
 
     /// Which of the runbook's nodes do not serve or cannot be seen, in a sentence each; empty where all serve.
-    private func troubles(of runbook: WatchedRunbook) -> String {
+    func troubles(of runbook: WatchedRunbook) -> String {
         func sentence(_ words: String, _ health: HealthModel.Health) -> String {
             let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()
             return nodes.isEmpty ? "" : "\(words): \(nodes.enumeration). "

@@ -35,7 +35,7 @@ extension MonitorMachine {
         self.tell(
             .critical,
             runbook.name,
-            "'\(runbook.name)' was not started: \(why). Trigger: \(reason)",
+            "'\(runbook.name)' was not started: \(why). \(self.troubles(of: runbook))Trigger: \(reason)",
             .decision,
             on: "\(runbook.name) is refused"
         )

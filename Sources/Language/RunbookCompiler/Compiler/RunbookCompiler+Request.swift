@@ -133,7 +133,7 @@ extension Diagnostic {
             "'repeat' cannot be combined with an idempotency key",
             at: span,
             notes: [Note(message: "the key is here", span: key)],
-            help: "take one of them out"
+            help: "remove one of them"
         )
     }
 
