@@ -28,7 +28,7 @@ import Testing
         }
         #expect(shortage.needed == 1_768)
         #expect("\(shortage)".contains("LimitNOFILE=1768"))
-        #expect("\(shortage)".contains("may have 1500"))
+        #expect("\(shortage)".contains("is limited to 1500"))
     }
 
     // Raising it does no other test harm, and lowering it would; so the fleet is one that needs a little more than there is.

@@ -22,7 +22,7 @@ import Testing
         #expect(self.store(state).findings.map(\.grade) == [.wrong])
         let driven = self.store(state, engine: 4_711)
         #expect(driven.findings.isEmpty)
-        #expect(driven.summary == "schema 1, 4 runs, 1 not ended, engine: process 4711, 1024 GiB free")
+        #expect(driven.summary == "schema 1, 4 runs, 1 unfinished, engine: process 4711, 1024 GiB free")
     }
 
     @Test func `what an ended run left in doubt is a problem until it is settled, and a freeze is mentioned`() {

@@ -217,6 +217,13 @@ extension IntegrationTests {
             }
         }
 
+        @Test func `a renamed incident is listed once, and its old name still works`() async throws {
+            let both = try await Selfheal.run("incidents", "--only", "failover_data_loss")
+            #expect(both.status == 0 && both.output.ranges(of: "failover_data_loss").count == 1, "\(both)")
+            let old = try await Selfheal.run("incidents", "--only", "seed_failover_data_loss")
+            #expect(old.status == 0 && old.output.contains("seed_failover_data_loss"), "\(old)")
+        }
+
         @Test func `public incidents are rehearsed in one table`() async throws {
             let table = try await Selfheal.run("incidents", "--only", "bitnami")
             #expect(table.status == 0, "\(table)")
@@ -226,7 +233,7 @@ extension IntegrationTests {
             let json = try await Selfheal.run("incidents", "--only", "bitnami", "--format", "json")
             #expect(json.status == 0 && json.output.contains("\"harms\": []"), "\(json)")
             let none = try await Selfheal.run("incidents", "--only", "nothing of the kind")
-            #expect(none.status == 2 && none.complaint.contains("there are aws_2017_wrong_argument"), "\(none)")
+            #expect(none.status == 2 && none.complaint.contains("available: aws_2017_wrong_argument"), "\(none)")
             let nowhere = try await Selfheal.run("incidents", "docs")
             #expect(
                 nowhere.status == 2 && nowhere.complaint.contains("there is no '*.scenario.yaml' in 'docs'"),

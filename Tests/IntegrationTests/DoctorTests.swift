@@ -147,19 +147,19 @@ extension IntegrationTests {
                 """
             )
             let first = try Running(["run", runbook, "--config", configuration])
-            try await first.says("waits for 1 of role:sre")
+            try await first.says("waiting for 1 approval from role:sre")
             first.signal(SIGKILL)
             _ = try await first.end()
             let second = try await Selfheal.run("run", runbook, "--config", configuration)
             #expect(second.status == 2, "\(second)")
             #expect(
-                second.complaint.contains("has not ended") && second.complaint.contains("selfheal resume"),
+                second.complaint.contains("unfinished runs") && second.complaint.contains("selfheal resume"),
                 "\(second)"
             )
             let doctor = try await Selfheal.run("doctor", "--config", configuration)
             #expect(doctor.status == 1 && doctor.output.contains("a run is unfinished"), "\(doctor)")
-            let third = try Running(["run", runbook, "--anyway", "--config", configuration])
-            try await third.says("waits for 1 of role:sre")
+            let third = try Running(["run", runbook, "--force", "--config", configuration])
+            try await third.says("waiting for 1 approval from role:sre")
             let beside = try await Selfheal.run("doctor", "--config", configuration)
             #expect(beside.output.contains("engine: process \(third.pid)"), "\(beside)")
             third.signal(SIGINT)
@@ -175,7 +175,7 @@ extension IntegrationTests {
                 """
             )
             let run = try Running(["run", runbook, "--config", self.lab.configuration])
-            try await run.says("waits for 1 of role:sre")
+            try await run.says("waiting for 1 approval from role:sre")
             let down = try await Selfheal.run("lab", "down", "--folder", self.lab.folder)
             #expect(down.status == 2 && down.complaint.contains("process \(run.pid)"), "\(down)")
             #expect(FileManager.default.fileExists(atPath: self.lab.configuration))

@@ -179,7 +179,7 @@ extension IntegrationTests {
                 """
             )
             let engine = try Running(["run", runbook, "--config", configuration])
-            try await engine.says("allow: waits for 1")
+            try await engine.says("allow: waiting for 1")
             let before = self.lab.ledger.count
             let filler = "\(disk)/filler"
             let descriptor = open(filler, O_WRONLY | O_CREAT, 0o600)
@@ -197,7 +197,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger.count == before)
             try FileManager.default.removeItem(atPath: filler)
             let next = try Running(["resume", run, "--config", configuration])
-            try await next.says("allow: waits for 1")
+            try await next.says("allow: waiting for 1")
             let again = try await Selfheal.run("approve", run, "allow", "--as", "dana", "--config", configuration)
             #expect(again.status == 0, "\(again)")
             let done = try await next.end()

@@ -75,7 +75,7 @@ extension IntegrationTests {
             engine.signal(SIGINT)
             let end = try await engine.end()
             #expect(end.status == 1, "\(end)")
-            #expect(end.complaint.contains("being stopped:"), "\(end)")
+            #expect(end.complaint.contains("stopping:"), "\(end)")
             #expect(!self.lives(pid))
         }
 

@@ -26,7 +26,7 @@ extension IntegrationTests {
         private func atGate(_ name: String, _ changes: [String: String] = [:]) async throws -> (Running, String) {
             let configuration = try self.lab.configuration(name, replacing: changes)
             let engine = try Running(["run", try self.lab.runbook("gate", Self.gate), "--config", configuration])
-            try await engine.says("allow: waits for 2")
+            try await engine.says("allow: waiting for 2")
             try await engine.says("restart: restarts kafka1")
             return (engine, configuration)
         }
@@ -43,7 +43,9 @@ extension IntegrationTests {
             let before = self.lab.ledger.count
             let wrongStep = try await Selfheal.run("approve", run, "restart", "--config", configuration)
             #expect(wrongStep.status == 1)
-            #expect(wrongStep.complaint.contains("is not waiting for approval at 'restart': open is 'allow'"))
+            #expect(
+                wrongStep.complaint.contains("is not waiting for approval at 'restart': approval is pending at 'allow'")
+            )
             let nobody = try await Selfheal.run("approve", run, "allow", "--as", "mallory", "--config", configuration)
             #expect(nobody.status == 1)
             #expect(nobody.complaint.contains("unknown person 'mallory'"))

@@ -63,7 +63,10 @@ extension IntegrationTests {
                 #expect(text.status == 0, "\(text)")
                 #expect(text.output.contains("→ sends echo morning to this machine"), "\(text)")
                 #expect(text.output.contains("exit status 0, printed 'morning'"), "\(text)")
-                #expect(text.output.contains("the same decisions in all 4 records; it ends succeeded"), "\(text)")
+                #expect(
+                    text.output.contains("the same decisions in all 4 records; the run ends as succeeded"),
+                    "\(text)"
+                )
                 let json = try await Selfheal.run(words + ["--format", "json"])
                 let object = try JSONSerialization.jsonObject(with: Data(json.output.utf8)) as? [String: Any]
                 #expect(object?["same"] as? Bool == true)
@@ -87,7 +90,12 @@ extension IntegrationTests {
                 let parted = try await Selfheal.run(words + ["--with", path])
                 #expect(parted.status == 1, "\(parted)")
                 #expect(parted.output.contains("recorded  rest succeeded"), "\(parted)")
-                #expect(parted.output.contains("it ends succeeded; the recorded run ended as succeeded"), "\(parted)")
+                #expect(
+                    parted.output.contains(
+                        "the changed runbook ends as succeeded; the recorded run ended as succeeded"
+                    ),
+                    "\(parted)"
+                )
 
                 let gap = try await Selfheal.run(words + ["--with", "\(folder)/said.yaml", "--param", "word=evening"])
                 #expect(gap.status == 1, "\(gap)")

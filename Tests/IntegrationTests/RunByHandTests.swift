@@ -83,7 +83,7 @@ extension IntegrationTests {
                 """
             let runbook = try self.lab.runbook("asks", steps)
             let first = try Running(["run", runbook, "--config", configuration])
-            try await first.says("allow: waits for 1 of role:sre")
+            try await first.says("allow: waiting for 1 approval from role:sre")
             let second = try await Selfheal.run("run", runbook, "--config", configuration)
             #expect(second.status == 2, "\(second)")
             #expect(second.complaint.contains("'asks' has not ended"), "\(second)")
@@ -94,7 +94,7 @@ extension IntegrationTests {
 
             let ledger = self.lab.ledger.count
             let left = try Running(["run", runbook, "--config", configuration])
-            try await left.says("allow: waits for 1 of role:sre")
+            try await left.says("allow: waiting for 1 approval from role:sre")
             left.signal(SIGTERM)
             let gone = try await left.end()
             #expect(gone.status == 130, "\(gone)")
@@ -105,7 +105,7 @@ extension IntegrationTests {
             let words = ["approve", run, "allow", "--as", "dana", "--config", configuration]
             let approval = try await Selfheal.run(words)
             #expect(approval.status == 0, "\(approval)")
-            try await daemon.writes("run \(run) ended succeeded")
+            try await daemon.writes("run \(run) ended as succeeded")
             #expect(self.lab.ledger.dropFirst(ledger) == ["kafka1 kafka restart"])
             try await self.end(daemon)
         }

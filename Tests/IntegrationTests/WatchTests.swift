@@ -57,7 +57,7 @@ extension IntegrationTests {
             let first = try Running(["serve", runbook, "--config", configuration])
             try await first.writes("start_brokers: quiet")
             try await self.breakBroker("stop_a_broker")
-            try await first.writes("may_it_start: waits for 1 of role:sre")
+            try await first.writes("may_it_start: waiting for 1 approval from role:sre")
             let ledger = self.lab.ledger.count
             let run = try await self.run(configuration)
             first.signal(SIGKILL)
@@ -77,7 +77,7 @@ extension IntegrationTests {
                 configuration
             )
             #expect(approval.status == 0, "\(approval)")
-            try await second.writes("run \(run) ended succeeded")
+            try await second.writes("run \(run) ended as succeeded")
             #expect(self.lab.ledger.dropFirst(ledger) == ["kafka1 kafka start"])
             try await second.writes("kafka1 is up")
             let why = try await Selfheal.run("why", "--config", configuration)
@@ -118,7 +118,7 @@ extension IntegrationTests {
 
         @Test func `a run in the foreground sends nothing while there is a freeze`() async throws {
             let configuration = try self.lab.configuration("cold")
-            _ = try await Selfheal.run("freeze", "--because", "an exercise", "--config", configuration)
+            _ = try await Selfheal.run("freeze", "--reason", "an exercise", "--config", configuration)
             let before = self.lab.ledger.count
             let steps = """
                   - id: restart

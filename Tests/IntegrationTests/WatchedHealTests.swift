@@ -68,13 +68,13 @@ extension IntegrationTests {
             #expect(self.lab.ledger.dropFirst(before) == ["kafka1 kafka stop", "kafka1 kafka start"])
 
             try await self.stop([1], "fell_twice")
-            try await daemon.writes("may_it_start: waits for 1 of role:sre")
+            try await daemon.writes("may_it_start: waiting for 1 approval from role:sre")
             #expect(self.lab.ledger.dropFirst(before + 2) == ["kafka2 kafka stop"], "nobody has agreed yet")
             let second = try #require(try await self.runs(configuration).first)
             let word = ["approve", second, "may_it_start", "--as", "dana", "--config", configuration]
             let approval = try await Selfheal.run(word)
             #expect(approval.status == 0, "\(approval)")
-            try await daemon.writes("run \(second) ended succeeded")
+            try await daemon.writes("run \(second) ended as succeeded")
             try await daemon.writes("kafka2 is up")
 
             try await self.stop([2], "fell_thrice")
@@ -161,7 +161,7 @@ extension IntegrationTests {
             let second = try Running(["serve", runbook, "--config", configuration])
             try await second.writes("run \(run) of 'start_slowly' resumed")
             #expect(FileManager.default.createFile(atPath: "\(marks).go", contents: nil))
-            try await second.writes("run \(run) ended succeeded")
+            try await second.writes("run \(run) ended as succeeded")
             try await second.writes("kafka1 is up")
             #expect(words() == "begun\ndone\n")
             #expect(try await self.runs(configuration) == [run])
@@ -220,11 +220,11 @@ extension IntegrationTests {
 
         /// Lets the run begin that the daemon asks about, and sees it succeed.
         private func agree(with daemon: Running, _ configuration: String) async throws {
-            try await daemon.writes("may_it_start: waits for 1 of role:sre")
+            try await daemon.writes("may_it_start: waiting for 1 approval from role:sre")
             let run = try #require(try await self.runs(configuration).first)
             let word = ["approve", run, "may_it_start", "--as", "dana", "--config", configuration]
             #expect(try await Selfheal.run(word).status == 0)
-            try await daemon.writes("run \(run) ended succeeded")
+            try await daemon.writes("run \(run) ended as succeeded")
         }
 
         private var rawLedger: [String] {

@@ -131,7 +131,7 @@ import Testing
         watching.send(.resolved([one, two], at: watching.now))
         #expect(watching.machine.waitingAlerts == 0)
         #expect(watching.notes.contains(.cleared("run-1", one.text)))
-        #expect(watching.told.contains { $0.contains("is over") })
+        #expect(watching.told.contains { $0.contains("resolved") })
         watching.end(1)
         watching.wait(.minutes(90))
         #expect(watching.launches.count == 1)

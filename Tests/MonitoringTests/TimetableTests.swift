@@ -54,7 +54,9 @@ import Testing
         #expect(watching.launches.isEmpty)
         watching.wait(.minutes(1))
         #expect(watching.launches.count == 1)
-        #expect(watching.launches.first?.reason == "'cron: */20 * * * *' (UTC), due at 1970-01-01 00:20, came 0ms ago")
+        #expect(
+            watching.launches.first?.reason == "'cron: */20 * * * *' (UTC), due at 1970-01-01 00:20, arrived 0ms ago"
+        )
         #expect(watching.machine.waitingAlerts == 0)
         watching.end(1)
         watching.wait(.minutes(41))

@@ -98,7 +98,7 @@ import Testing
         let report = self.report(srvr: self.leader, mntr: .notServing)
         #expect(report.answered == true)
         #expect(report.serving == nil)
-        #expect(report.problems == ["the answers disagree on whether the member serves; it is changing state"])
+        #expect(report.problems == ["the responses disagree on whether the member is serving; it is changing state"])
     }
 
     @Test func `a switched-off AdminServer is no evidence in either direction`() {

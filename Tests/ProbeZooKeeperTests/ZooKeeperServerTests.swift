@@ -250,7 +250,7 @@ struct ZooKeeperServerTests {
         let torn = try self.diskState(of: server)
         #expect(torn.verdict == .intact)
         #expect(torn.lastZxid == .exactly(Zxid(last.rawValue - 1)))
-        #expect(torn.notes.contains { $0.contains("cut short") })
+        #expect(torn.notes.contains { $0.contains("truncated") })
         let backup = self.directory.appending(path: "backup")
         try FileManager.default.copyItem(at: server.versionDirectory, to: backup)
         try server.start()

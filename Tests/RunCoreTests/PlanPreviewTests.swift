@@ -122,7 +122,7 @@ import Testing
                 pause: duration(steps.ask.results[0].body)
             """
         let text = try #require(self.preview(steps).boundlessText)
-        #expect(text.hasPrefix("no bound: the duration of 'rest' depends on 'duration(steps.ask.results[0].body)'"))
+        #expect(text.hasPrefix("unbounded: the duration of 'rest' depends on 'duration(steps.ask.results[0].body)'"))
         let bounded = try self.preview("\(steps)\n    deadline: 10m")
         #expect(bounded.boundlessText == nil && bounded.longest < .minutes(11))
     }

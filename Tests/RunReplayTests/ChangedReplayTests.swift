@@ -54,8 +54,8 @@ import Testing
     @Test func `a notice with other words parts at its step, whose lines are named`() async throws {
         let replay = try await self.replay(exchanging: "message: done", for: "message: all is done")
         let parting = try #require(replay.parting)
-        #expect(parting.recorded.first?.text == "tells oncall: done")
-        #expect(parting.changed.first?.text == "tells oncall: all is done")
+        #expect(parting.recorded.first?.text == "notifies oncall: done")
+        #expect(parting.changed.first?.text == "notifies oncall: all is done")
         let text = replay.text()
         #expect(text.contains("(new.yaml:19)"), "\(text)")
         #expect(replay.outcome == .succeeded, "\(text)")

@@ -20,7 +20,7 @@ import Testing
         #expect(replay.steps.map(\.record) == Array(1...recording.events.count))
         #expect(replay.machine.outcome == .succeeded)
         let count = recording.events.count
-        #expect(replay.text().contains("the same decisions in all \(count) records; it ends succeeded"))
+        #expect(replay.text().contains("the same decisions in all \(count) records; the run ends as succeeded"))
         #expect(replay.text().contains("n1: answered = true"), "\(replay.text())")
         #expect(replay.text().contains("→ sends start app to n2"), "\(replay.text())")
     }

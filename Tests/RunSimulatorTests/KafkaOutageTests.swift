@@ -53,7 +53,7 @@ import Testing
         )
         #expect(result.commands.contains("kafka1: restart kafka"))
         _ = try result.entry(.harm, "writes to 60 partitions fail")
-        _ = try result.entry(.world, "kafka1 gives up: the controllers have no leader")
+        _ = try result.entry(.world, "kafka1 exits: the controllers have no leader")
         let fixed = try Self.simulate("restart_service", in: scenario)
         #expect(fixed.commands.isEmpty && fixed.harms.isEmpty)
     }
@@ -104,7 +104,7 @@ import Testing
             in: "all_combined_nodes_down",
             planting: [.omitsCombinedControllers]
         )
-        _ = try result.entry(.world, "kafka1 gives up: the controllers have no leader")
+        _ = try result.entry(.world, "kafka1 exits: the controllers have no leader")
         #expect(result.outcome == .escalated && result.commands == ["kafka1: start kafka"])
     }
 

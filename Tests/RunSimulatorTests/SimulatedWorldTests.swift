@@ -152,7 +152,7 @@ import Testing
         world.advance(to: Self.after(300))
         #expect(world.facts(of: "kafka1", asking: .tcp(port: "broker"))["open"] == .bool(false))
         #expect(world.facts(of: "kafka2", asking: .tcp(port: "broker"))["open"] == .bool(true))
-        #expect(world.takeNotes().contains { $0.text == "kafka1 gives up: ZooKeeper has no quorum" })
+        #expect(world.takeNotes().contains { $0.text == "kafka1 exits: ZooKeeper has no quorum" })
     }
 
     @Test func `every fact is a field of the probe's result`() throws {

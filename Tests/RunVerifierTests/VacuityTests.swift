@@ -134,7 +134,7 @@ import Testing
     @Test func `a channel that no step tells is named with those that there are`() throws {
         let steps = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
         let shown = try Self.shown(Prover.runbook(steps, properties: "  - every_path: { notifies: oncal }"))
-        #expect(shown.contains("✗ no step notifies 'oncal'; they tell oncall"), "\(shown)")
+        #expect(shown.contains("✗ no step notifies 'oncal'; the runbook notifies oncall"), "\(shown)")
     }
 
     @Test(arguments: [

@@ -17,8 +17,9 @@ import Testing
     static let names: [String] = {
         let path = Tried.repository.appending(path: folder).path()
         let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-        return files.filter { $0.hasSuffix(".scenario.yaml") }.map { String($0.dropLast(".scenario.yaml".count)) }
-            .sorted()
+        // Symbolic links are the old names of renamed incidents.
+        return files.filter { (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(path)/\($0)")) == nil }
+            .filter { $0.hasSuffix(".scenario.yaml") }.map { String($0.dropLast(".scenario.yaml".count)) }.sorted()
     }()
 
     private static func incident(_ name: String, seed: UInt64 = 1) throws -> Incident {

@@ -132,7 +132,7 @@ import Testing
         #expect(try await store.records(of: run, from: 1).map(\.kind) == ["run.started", "notice.told"])
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)
-        #expect(try await service.logs("run_ended") == "run \(run) ended cancelled")
+        #expect(try await service.logs("run_ended") == "run \(run) ended as cancelled")
         try await Self.waitForNotice("A notification from the daemon did not reach", in: folder)
         let metrics = try await RawClient.get(port: service.port, "/metrics").text
         #expect(metrics.contains(#"selfheal_notice_failures_total{channel="broken"} 2"#))

@@ -90,7 +90,7 @@ import Testing
         let other = try await desk.answer(self.vote(digest: "sha256:other"), from: "ada-user", about: run)
         #expect(!other.isDone && other.text.contains("not match the open approval"))
         let elsewhere = try await desk.answer(self.vote("act"), from: "ada-user", about: run)
-        #expect(elsewhere == .refused("run run-1 is not waiting for approval at 'act': open is 'allow'"))
+        #expect(elsewhere == .refused("run run-1 is not waiting for approval at 'act': approval is pending at 'allow'"))
         #expect(try await run.machine().openGates.first?.grantedBy == [])
         let cancel = OperatorRequest.cancel(run: "run-1", because: "")
         #expect(try await desk.answer(cancel, from: "mallory", about: run).isDone == false)

@@ -56,7 +56,7 @@ import Testing
         let error = await #expect(throws: EngineError.self) {
             _ = try await line.send(Self.cancel)
         }
-        #expect(error?.message.hasPrefix("the engine has not answered: ") == true, "\(error?.message ?? "")")
+        #expect(error?.message.hasPrefix("the engine did not respond, ") == true, "\(error?.message ?? "")")
         #expect(error?.message.contains("continue its runs with 'selfheal resume'") == true)
         letGo.finish()
         await server.stop()

@@ -1,0 +1,34 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunCore
+import RunPlan
+import Testing
+
+/// Approval digests of the first release may cover `run.reason`, so its runs keep their wording.
+@Suite struct WordingTests {
+    @Test(arguments: [(false, "could not be determined"), (true, "cannot be told")])
+    func `the wording of a reason depends on the release that started the run`(
+        isFirstRelease: Bool,
+        phrase: String
+    ) throws {
+        let runbook = """
+            runbook: wording
+            targets: { ensemble: { role: zookeeper } }
+            steps:
+              - id: look
+                probe: { targets: ensemble, zookeeper: {} }
+              - id: rest
+                when: steps.look.results[0].serving
+                pause: 1s
+            """
+        var binding = try Transcript(runbook).binding
+        if isFirstRelease {
+            binding.digestVersion = nil
+        }
+        var run = Transcript(binding: binding)
+        try run.start()
+        let effects = try run.probed([:])
+        #expect(effects.first?.contains("'steps.look.results[0].serving' \(phrase): ") == true, "\(effects)")
+    }
+}
