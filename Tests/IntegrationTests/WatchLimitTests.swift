@@ -91,7 +91,7 @@ extension IntegrationTests {
             try await self.prometheus(answers: "kafka_healing_node_health_status%3D%3D0", with: "kafka1")
 
             try self.configure(watch: load, "recovery: { load_sensitive_recovery: { partition_threshold: 5 } }")
-            try await daemon.writes("ended succeeded")
+            try await daemon.writes("ended as succeeded")
             try await self.prometheus(answers: "selfheal_runs_total%3D%3D1", with: "succeeded")
 
             daemon.signal(SIGTERM)
@@ -106,7 +106,7 @@ extension IntegrationTests {
             try await second.writes("the highest memory usage of a host is 95, above 90")
         }
 
-        @Test(arguments: [("", "limit per run is 10"), ("touch: { per_run: 11 }", "ended succeeded")])
+        @Test(arguments: [("", "limit per run is 10"), ("touch: { per_run: 11 }", "ended as succeeded")])
         func `what a trigger starts changes ten targets, unless more are allowed`(
             watch: String,
             end: String

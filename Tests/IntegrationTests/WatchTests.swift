@@ -108,7 +108,7 @@ extension IntegrationTests {
             let ledger = self.lab.ledger.count
             let lifted = try await Selfheal.run("unfreeze", "--config", configuration)
             #expect(lifted.status == 0, "\(lifted)")
-            try await daemon.writes("ended succeeded")
+            try await daemon.writes("ended as succeeded")
             #expect(self.lab.ledger.dropFirst(ledger) == ["kafka1 kafka start"])
             let again = try await Selfheal.run("unfreeze", "--config", configuration)
             #expect(again.status == 1)

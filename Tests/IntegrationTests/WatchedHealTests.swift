@@ -63,7 +63,7 @@ extension IntegrationTests {
             try await daemon.writes("start_it_again: quiet")
             let before = self.lab.ledger.count
             try await self.stop([0], "fell_once")
-            try await daemon.writes("ended succeeded")
+            try await daemon.writes("ended as succeeded")
             try await daemon.writes("kafka1 is up")
             #expect(self.lab.ledger.dropFirst(before) == ["kafka1 kafka stop", "kafka1 kafka start"])
 
@@ -117,7 +117,7 @@ extension IntegrationTests {
             try await daemon.writes("start_one: quiet")
             let before = self.lab.ledger.count
             try await self.stop([0, 1], "two_fell")
-            try await daemon.writes("ended failed")
+            try await daemon.writes("ended as failed")
             #expect(daemon.output.contains("are 2, expected were 1"), "\(daemon.output)")
             #expect(self.lab.ledger.dropFirst(before).allSatisfy { $0.hasSuffix("stop") }, "\(self.lab.ledger)")
             try await self.end(daemon)
