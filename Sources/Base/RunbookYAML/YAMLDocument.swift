@@ -28,9 +28,6 @@ package struct YAMLDocument: Sendable {
         guard screening.isReadable else {
             return Self(file: file, root: nil, diagnostics: screening.diagnostics)
         }
-        if let root = Self.everydayTree(of: file, limits) {
-            return Self(file: file, root: root, diagnostics: screening.diagnostics.inSourceOrder())
-        }
         var root: YAMLNode?
         unsafe file.utf8.withUnsafeBufferPointer { bytes in
             guard let reader = unsafe YAMLEventReader(reading: bytes, of: file) else {
@@ -49,13 +46,6 @@ package struct YAMLDocument: Sendable {
         return Self(file: file, root: root, diagnostics: screening.diagnostics.inSourceOrder())
     }
 
-    /// The tree of a file without mistakes and rarities; nothing for any other, which libyaml has to read.
-    static func everydayTree(of file: SourceFile, _ limits: YAMLLimits) -> YAMLNode? {
-        unsafe file.utf8.withUnsafeBufferPointer { bytes in
-            var reader = unsafe EverydayReader(reading: bytes, of: file, limits: limits)
-            return try? reader.read()
-        }
-    }
 
     /// Reads bytes as they come from a disk or a stranger.
     package static func parse(

@@ -59,7 +59,6 @@ struct RunbookFile {
         guard case .success(let bytes) = TextFile.read(path) else {
             return self.load(path)
         }
-        LargePages.reserve(forFileOf: bytes.count)
         // Most are runbooks, and a long one is read once.
         let asRunbook = YAMLDocument.parse(path: path, bytes: bytes)
         guard let root = asRunbook.root, root["runbook"] == nil else {

@@ -41,7 +41,6 @@ struct Serve: AsyncParsableCommand {
     var logFile: String?
 
     func run() async throws {
-        KeptMemory.begin()
         let files = ServiceFiles(configuration: self.configuration, runbooks: self.files)
         let firstState = files.firstState()
         let configuration = try files.loadConfiguration()
