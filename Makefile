@@ -3,6 +3,7 @@
 # make test            every test, real processes included
 # make test-kafka KAFKA_HOME=DIR   every Kafka runbook on real brokers; MODES= and CASES= select (docs/lab.md)
 # make check           format, tidy and unit tests, without real servers: for before a commit
+# make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics
 # make incidents       what unguarded automation did in public incidents, and what Selfheal does in the same worlds
 # make bench           figures beside a bare baseline in the same run
 # make bench-watch     looks at 1,000 to 10,000 nodes beside a bare loop, and the daemon at rest with 1,000
@@ -14,7 +15,7 @@
 #                      It also runs the verifier's tests with full-size clusters and all mutants
 # make fuzz            drives parser, checker and CEL with libFuzzer for ten minutes; SECONDS=60 for another time
 # make hostile         measures a release build on files that nobody would write on purpose
-.PHONY: demo incidents test test-kafka check build release bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile format clean
+.PHONY: demo incidents test test-kafka check build release bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
 CASE ?= quorum
@@ -82,6 +83,9 @@ hostile: release
 	$(SWIFT) build --configuration release --static-swift-stdlib --scratch-path .build-release --product RunbookFuzzer
 	.build-release/release/RunbookFuzzer --corpus .build-release/hostile
 	scripts/hostile .build-release/release/selfheal .build-release/hostile
+
+generate: packages-build
+	SELFHEAL_GENERATE=1 scripts/test GeneratedFilesTests
 
 format:
 	$(SWIFT) format --in-place --recursive Package.swift Sources Tests Benchmarks Fuzzing

@@ -104,14 +104,15 @@ let package = Package(
         // Base: primitives, diagnostics, YAML, CEL and cron. Pure.
         module("Base/RunVocabulary"),
         module("Base/RunbookSource"),
-        wrapper("Base/RunbookYAML", ["CLibYAML", "RunbookSource"]),
+        module("Base/KeyTables", ["RunVocabulary"]),
+        wrapper("Base/RunbookYAML", ["CLibYAML", "KeyTables", "RunbookSource"]),
         module("Base/CELExpressions", ["RunVocabulary"]),
         module("Base/CronCalendar", ["RunVocabulary"]),
 
         // Language: the runbook compiler, the configuration and the language server. Pure.
         module(
             "Language/RunbookLanguage",
-            ["CELExpressions", "CronCalendar", "RunVocabulary", "RunbookSource", "RunbookYAML"]
+            ["CELExpressions", "CronCalendar", "KeyTables", "RunPlan", "RunVocabulary", "RunbookSource", "RunbookYAML"]
         ),
         module(
             "Language/RunbookCompiler",
@@ -120,33 +121,39 @@ let package = Package(
         module(
             "Language/SelfhealConfiguration",
             [
-                "CELExpressions", "CronCalendar", "Monitoring", "RunPlan", "RunVocabulary", "RunbookCompiler",
-                "RunbookLanguage", "RunbookSource", "RunbookYAML",
+                "CELExpressions", "CronCalendar", "KeyTables", "Monitoring", "RunPlan", "RunVocabulary",
+                "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
         module(
             "Language/RunbookEditor",
-            ["CELExpressions", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
+            [
+                "CELExpressions", "KeyTables", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+                "RunbookYAML",
+            ]
         ),
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
         // Core: the plan and the state machines that make every decision. Pure.
         module("Core/RunPlan", ["CELExpressions", "RunVocabulary"]),
         module("Core/RunCore", ["CELExpressions", "RunPlan", "RunVocabulary"]),
-        module("Core/Monitoring", ["CELExpressions", "CronCalendar", "RunCore", "RunPlan", "RunVocabulary"]),
+        module(
+            "Core/Monitoring",
+            ["CELExpressions", "CronCalendar", "KeyTables", "RunCore", "RunPlan", "RunVocabulary"]
+        ),
 
         // Analysis: runs Core without hosts. Pure.
         module(
             "Analysis/RunSimulator",
             [
-                "CELExpressions", "Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
+                "CELExpressions", "KeyTables", "Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookCompiler",
                 "RunbookSource", "RunbookYAML",
             ]
         ),
         module("Analysis/RunVerifier", ["CELExpressions", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary"]),
         module(
             "Analysis/RunbookTesting",
-            ["CELExpressions", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML"]
+            ["CELExpressions", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML"]
         ),
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
 
@@ -226,7 +233,7 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "CELExpressions", "CLinux", "CPages", "CurlTransfer", "Doctor", "DoctorChecks",
-                "HostCommands", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Monitoring",
+                "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Monitoring",
                 "Notifications", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
                 "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
                 "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon",
@@ -255,8 +262,8 @@ let package = Package(
         executable(
             "Benchmarks/AuthoringBenchmark",
             [
-                "LanguageServer", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
-                "RunbookSource", "RunbookYAML",
+                "KeyTables", "LanguageServer", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
+                "RunbookLanguage", "RunbookSource", "RunbookYAML",
             ]
         ),
         executable("Benchmarks/CheckerBenchmark", ["RunPlan", "RunVerifier", "RunVocabulary", "RunbookCompiler"]),
@@ -322,11 +329,21 @@ let package = Package(
                 "RunbookCompiler", "RunbookSource", "RunbookYAML",
             ]
         ),
+        tests(
+            "GeneratedFilesTests",
+            [
+                "KeyTables", "RunSimulator", "RunVocabulary", "RunbookLanguage", "RunbookTesting",
+                "SelfhealConfiguration", "TestSupport", "selfheal",
+            ]
+        ),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),
         tests("IntegrationTests", ["TestSupport", "selfheal"]),
         tests(
             "LanguageServerTests",
-            ["LanguageServer", "RunVocabulary", "RunbookEditor", "RunbookSource", "RunbookYAML"]
+            [
+                "KeyTables", "LanguageServer", "RunSimulator", "RunVocabulary", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
+            ]
         ),
         tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunVocabulary", "TestSupport"]),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
@@ -372,7 +389,10 @@ let package = Package(
         ),
         tests(
             "RunbookEditorTests",
-            ["HostileCorpus", "RunbookCompiler", "RunbookEditor", "RunbookSource", "RunbookYAML", "TestSupport"]
+            [
+                "HostileCorpus", "KeyTables", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
+                "RunbookYAML", "TestSupport",
+            ]
         ),
         tests(
             "RunbookLanguageTests",
@@ -391,8 +411,8 @@ let package = Package(
         tests(
             "SchemaTests",
             [
-                "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
+                "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),
         tests(

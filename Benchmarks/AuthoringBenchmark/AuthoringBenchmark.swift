@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import KeyTables
 import LanguageServer
 import RunPlan
 import RunVocabulary
@@ -94,11 +95,7 @@ import Glibc
 
     /// From the message of an editor to the diagnostics that it is told.
     private static func press(_ bytes: [UInt8], _ rounds: Int) throws -> [Double] {
-        let schema = try Data(contentsOf: URL(filePath: "schemas/runbook.schema.json"))
-        guard let grammar = RunbookGrammar(schema: Array(schema)) else {
-            fatalError("schemas/runbook.schema.json is no schema")
-        }
-        let languages = EditorLanguages(runbook: grammar)
+        let languages = EditorLanguages(runbook: RunbookGrammar(.runbook))
         var server = LanguageServer(
             LanguageServer.Configuration(version: "1", languages: languages, page: { _ in nil }, read: { _ in nil })
         )

@@ -2,11 +2,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import KeyTables
 import LanguageServer
+import RunSimulator
 import RunVocabulary
 import RunbookEditor
+import RunbookLanguage
 import RunbookSource
+import RunbookTesting
 import RunbookYAML
+import SelfhealConfiguration
 import Testing
 
 /// The protocol, from message to message; what is answered about runbooks is tested with the editor.
@@ -17,14 +22,10 @@ import Testing
         static let uri = "file:///mend.yaml"
 
         init() throws {
-            let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-                .deletingLastPathComponent()
-            let schema = try Data(contentsOf: root.appending(path: "schemas/runbook.schema.json"))
-            let grammar = try #require(RunbookGrammar(schema: Array(schema)))
             self.server = LanguageServer(
                 LanguageServer.Configuration(
                     version: "1",
-                    languages: try Self.languages(grammar, schemas: root.appending(path: "schemas")),
+                    languages: Self.languages(),
                     page: { "the page about \($0)" },
                     read: { path in
                         path == "/restart.yaml" ? SourceFile(path: path, text: Self.restart) : nil
@@ -36,11 +37,9 @@ import Testing
         /// What lies beside the open files.
         static let restart = "runbook: restart\nsteps: [{ id: rest, pause: 1s }]\n"
 
-        private static func languages(_ runbook: RunbookGrammar, schemas: URL) throws -> EditorLanguages {
-            func other(_ name: String) throws -> EditorLanguages.Other {
-                let schema = try Data(contentsOf: schemas.appending(path: "\(name).schema.json"))
-                let grammar = try #require(RunbookGrammar(schema: Array(schema)))
-                return EditorLanguages.Other(grammar: grammar, features: .runbook) { document in
+        private static func languages() -> EditorLanguages {
+            func other(_ name: String, _ format: FileFormat) -> EditorLanguages.Other {
+                EditorLanguages.Other(grammar: RunbookGrammar(format), features: .runbook) { document in
                     // What is checked is tested where it is; here one can see that it was asked.
                     document.diagnostics + [
                         Diagnostic(
@@ -53,9 +52,10 @@ import Testing
                 }
             }
             return EditorLanguages(
-                runbook: runbook,
+                runbook: RunbookGrammar(.runbook),
                 others: [
-                    .configuration: try other("selfheal"), .scenario: try other("scenario"), .tests: try other("test"),
+                    .configuration: other("selfheal", .configuration), .scenario: other("scenario", .scenario),
+                    .tests: other("test", .test),
                 ]
             )
         }

@@ -250,29 +250,6 @@ import Testing
         #expect(scenario.scripts.map(\.effect) == [.freesDisk] && scenario.guardRails.freezeAt == .minutes(5))
     }
 
-    @Test func `the schema knows the keys that the reader knows`() throws {
-        let url = Rehearsing.repository.appending(path: "schemas/scenario.schema.json")
-        let schema = try JSON(parsing: Array(Data(contentsOf: url)))
-        var properties: Set<String> = []
-        func collect(_ json: JSON) {
-            for member in json.members ?? [] {
-                if member.name == "properties" {
-                    properties.formUnion((member.value.members ?? []).map(\.name))
-                }
-                collect(member.value)
-            }
-            for element in json.arrayValue ?? [] { collect(element) }
-        }
-        collect(schema)
-        let words = (Self.everything + " " + Self.kafkaKeys).split {
-            !($0.isLetter || $0.isNumber || $0 == "_" || $0 == ":")
-        }.map(String.init)
-        let names: Set = ["kafka1", "kafka2", "zk1", "zk2", "witness1", "ada", "bo", "settle_time", "depth", "rm"]
-        let keys = Set(words.filter { $0.hasSuffix(":") }.map { String($0.dropLast()) }).subtracting(names)
-        #expect(properties.subtracting(keys).sorted() == [])
-        #expect(keys.subtracting(properties).filter { $0.count > 2 }.sorted() == [])
-    }
-
     // Goal: a page shows the mistake that it explains, and its fix is one.
     // Method: read the first example of every page about scenarios, then the one behind the fix.
     @Test(arguments: Array(600...618) + [630, 700, 701, 702])

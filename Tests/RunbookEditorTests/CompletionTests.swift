@@ -127,7 +127,7 @@ import Testing
 
     @Test func `a file that is no runbook is left alone`() throws {
         let text = "services:\n  web:\n    image: x\n"
-        let document = RunbookDocument(path: "compose.yaml", text: text, grammar: try EditedRunbook.grammar())
+        let document = RunbookDocument(path: "compose.yaml", text: text, grammar: EditedRunbook.grammar)
         #expect(document.diagnostics == [])
         #expect(document.completions(at: text.utf8.count - 1).items.isEmpty)
     }

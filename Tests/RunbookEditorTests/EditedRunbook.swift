@@ -2,7 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import KeyTables
 import RunbookEditor
+import RunbookLanguage
 import RunbookSource
 import Testing
 
@@ -16,7 +18,7 @@ struct EditedRunbook {
         let whole = text.contains("runbook:") ? text : good + text
         let parts = whole.components(separatedBy: "¦")
         self.cursor = parts[0].utf8.count
-        var document = RunbookDocument(path: "mend.yaml", text: good, grammar: try Self.grammar())
+        var document = RunbookDocument(path: "mend.yaml", text: good, grammar: Self.grammar)
         document.replace(text: parts.joined())
         self.document = document
     }
@@ -38,12 +40,7 @@ struct EditedRunbook {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    static func grammar() throws -> RunbookGrammar {
-        let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        let schema = try Data(contentsOf: root.appending(path: "schemas/runbook.schema.json"))
-        return try #require(RunbookGrammar(schema: Array(schema)))
-    }
+    static let grammar = RunbookGrammar(.runbook)
 
     static let good = """
         runbook: mend

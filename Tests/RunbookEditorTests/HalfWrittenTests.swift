@@ -12,7 +12,7 @@ import Testing
     // Method: every prefix of a runbook, and what is around it, asked everything at its end.
     @Test func `every beginning of a runbook has answers`() throws {
         let bytes = Array(EditedRunbook.good.utf8)
-        var document = RunbookDocument(path: "mend.yaml", text: "", grammar: try EditedRunbook.grammar())
+        var document = RunbookDocument(path: "mend.yaml", text: "", grammar: EditedRunbook.grammar)
         for count in stride(from: 0, through: bytes.count, by: 3) {
             document.replace(text: String(decoding: bytes[..<count], as: UTF8.self))
             self.ask(document, at: count)
@@ -25,7 +25,7 @@ import Testing
         var document = RunbookDocument(
             path: "mend.yaml",
             text: EditedRunbook.good,
-            grammar: try EditedRunbook.grammar()
+            grammar: EditedRunbook.grammar
         )
         let alphabet = Array("{}[]:-#'\"|>&*!%@`\n\t $.,()é日🙂".unicodeScalars)
         for _ in 0..<60 {

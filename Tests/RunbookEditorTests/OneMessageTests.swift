@@ -23,7 +23,7 @@ import Testing
             return !text.isEmpty && !text.hasPrefix("#")
         }
         var random = SeededGenerator(seed: 7)
-        var document = RunbookDocument(path: path, text: "", grammar: try EditedRunbook.grammar())
+        var document = RunbookDocument(path: path, text: "", grammar: EditedRunbook.grammar)
         var counts: [Int: Int] = [:]
         for round in 0..<60 {
             let index = code[Int.random(in: 0..<code.count, using: &random)]

@@ -19,19 +19,6 @@ struct Schema {
         self.root = try JSON(parsing: Array(Data(contentsOf: url)))
     }
 
-    var definitions: [JSONMember] {
-        self.root["$defs"]?.members ?? []
-    }
-
-    /// The definitions that are mappings with certain keys, the whole file being the one without a name.
-    var mappings: [String: JSON] {
-        var mappings = ["": self.root]
-        for member in self.definitions where member.value["properties"] != nil {
-            mappings[member.name] = member.value
-        }
-        return mappings
-    }
-
     func definition(_ reference: String) -> JSON? {
         self.root["$defs"]?[String(reference.dropFirst("#/$defs/".count))]
     }
@@ -143,6 +130,7 @@ struct Schema {
         case "integer": value.intValue != nil
         case "number": value.doubleValue != nil
         case "boolean": value.boolValue != nil
+        case "null": value.isNull
         default: false
         }
     }
@@ -165,14 +153,6 @@ extension JSON {
         }
     }
 
-    /// Every mapping inside, this one included.
-    var objects: [JSON] {
-        switch self {
-        case .object(let members): [self] + members.flatMap(\.value.objects)
-        case .array(let elements): elements.flatMap(\.objects)
-        case .null, .bool, .int, .double, .string: []
-        }
-    }
 }
 
 /// The files that are shipped.

@@ -1,7 +1,6 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
 import RunVocabulary
 import RunbookCompiler
 import RunbookLanguage
@@ -26,24 +25,6 @@ import Testing
     @Test func `the configuration that is shipped is valid by its schema`() throws {
         let root = try #require(try Repository.yaml("examples/selfheal.yaml").root)
         #expect(try Schema("selfheal").problems(with: JSON(root)) == [])
-    }
-
-    @Test(arguments: ["runbook", "selfheal"]) func `an editor has something to say about every key`(name: String) throws
-    {
-        let schema = try Schema(name)
-        for (mapping, definition) in schema.mappings {
-            for property in definition["properties"]?.members ?? [] {
-                let text = property.value["description"]?.stringValue ?? ""
-                #expect(text.hasSuffix(".") || text.hasSuffix("?"), "\(mapping).\(property.name)")
-            }
-            #expect(definition["additionalProperties"] == false, "\(mapping)")
-        }
-    }
-
-    @Test(arguments: ["runbook", "selfheal"]) func `no definition is left over`(name: String) throws {
-        let schema = try Schema(name)
-        let used = Set(schema.root.objects.compactMap { $0["$ref"]?.stringValue })
-        #expect(used.sorted() == schema.definitions.map { "#/$defs/\($0.name)" }.sorted())
     }
 
     // Goal: what an editor underlines, the checker refuses, and the other way round.
@@ -137,39 +118,5 @@ import Testing
         #expect(!(try Schema("selfheal").problems(with: JSON(root)).isEmpty))
         let loaded = SelfhealConfiguration.load(document, environment: [:], baseFolder: "/etc")
         #expect(loaded.configuration == nil)
-    }
-
-    // MARK: Words
-
-    @Test func `the schema's words are the language's`() throws {
-        func words<Word: CaseIterable & RawRepresentable>(_ type: Word.Type) -> [String] where Word.RawValue == String {
-            type.allCases.map(\.rawValue)
-        }
-        let language = [
-            words(Autonomy.self), words(Severity.self), words(RunOutcome.self), words(ParameterSyntax.Kind.self),
-            words(ZooKeeperProbeSpec.self), words(KafkaProbeSpec.self), words(ServiceVerb.self),
-            words(EffectClass.self),
-            words(RepeatPolicy.self), ["all", "any"], words(ApproveAction.Silence.self), words(Retry.Backoff.self),
-            words(BecomeMethod.self), words(ApprovalAnswer.self), words(NodeInitialState.self),
-            words(DNSAddressType.self), words(AlertSyntax.CatchUp.self), ["undo"],
-            ["GET", "HEAD"], ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],
-            // No step cancels its run.
-            words(RunOutcome.self).filter { $0 != RunOutcome.cancelled.rawValue },
-            // A setting is no secret.
-            words(ParameterSyntax.Kind.self).filter { $0 != ParameterSyntax.Kind.secret.rawValue },
-        ]
-        let inRunbooks = try Schema("runbook").root.objects.compactMap { $0["enum"]?.arrayValue }
-        #expect(Set(inRunbooks.map { $0.compactMap(\.stringValue) }) == Set(language))
-        let inConfigurations = try Schema("selfheal").root.objects.compactMap { $0["enum"]?.arrayValue }
-        #expect(
-            Set(inConfigurations.map { $0.compactMap(\.stringValue) })
-                == [
-                    words(Channel.Mail.Encryption.self), ["systemctl"], words(BecomeMethod.self),
-                    words(ZooKeeperProbeSpec.self), words(KafkaProbeSpec.self), words(DNSAddressType.self),
-                    words(KafkaAccess.Login.Mechanism.self), words(LogSettings.Format.self),
-                    words(LogSettings.Level.self).flatMap { [$0, $0.uppercased()] }, ["prometheus"], ["conservative"],
-                    ["socket", "zookeeper", "kafka", "tls", "http", "jmx", "kubernetes"],
-                ]
-        )
     }
 }

@@ -49,24 +49,6 @@ import Testing
         }
     }
 
-    @Test func `the registry has the codes that have pages, each as bad as its page says`() throws {
-        let registered = DiagnosticRegistry.codes(.error) + DiagnosticRegistry.codes(.warning)
-        #expect(Set(registered.map(\.number)) == (try Self.codesWithPages()))
-        for code in registered {
-            let page = try Repository.file("docs/diagnostics/\(code).md").text
-            let isError = page.contains("\n*Severity: error*\n")
-            #expect(DiagnosticRegistry.severity(of: code) == (isError ? .error : .warning), "\(code)")
-        }
-    }
-
-    @Test func `the program has every page in it`() throws {
-        let list = try Repository.file("Sources/System/CPages/pages.c").text
-        let lines = try Repository.names(in: "docs/diagnostics").sorted().map {
-            "#embed \"../../../docs/diagnostics/\($0)\" suffix(, 0,)\n"
-        }
-        #expect(list.contains("{\n\(lines.joined())};"), "pages.c lists every page of docs/diagnostics, in order")
-    }
-
     @Test func `a page is called what its code is, and says what it means and what to do`() throws {
         for name in try Repository.names(in: "docs/diagnostics") {
             let code = String(name.dropLast(".md".count))

@@ -111,7 +111,7 @@ private enum Checkout {
 
     /// Every page; those about diagnostics show runbooks that are wrong on purpose.
     static func pages() throws -> [String] {
-        try ["", "docs", "docs/language", "docs/decisions", "docs/runbooks"].flatMap { folder in
+        try ["", "docs", "docs/language", "docs/decisions", "docs/reference", "docs/runbooks"].flatMap { folder in
             try self.files(in: folder, ending: ".md")
         }
     }

@@ -8,7 +8,7 @@ import Testing
 @Suite struct SourceTidyTests {
     static let pure = [
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
-        "RunbookCompiler", "RunCore",
+        "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
         "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts",
     ]

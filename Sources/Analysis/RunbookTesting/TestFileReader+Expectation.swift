@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunSimulator
 import RunVocabulary
 import RunbookSource
@@ -10,7 +11,7 @@ import RunbookYAML
 extension TestFileReader {
     /// Reads it; `nodes` are those of the case's cluster, or nothing when they are not known because the case is wrong elsewhere.
     func expectation(_ node: YAMLNode, nodes: [NodeName]?) -> Expectation? {
-        guard var fields = ScenarioFields(node, what: "'expect'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'expect'", keys: .expectation, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }
@@ -18,12 +19,12 @@ extension TestFileReader {
         let ending: Expectation.Ending? = fields.word("outcome")
         expectation.ending = ending.map { Spanned($0, at: node["outcome"]?.span ?? node.span) }
         expectation.reason = fields.text("reason").map { Spanned($0, at: node["reason"]?.span ?? node.span) }
-        expectation.path = self.list("path", &fields, self.step)
-        expectation.avoids = self.list("avoids", &fields, self.step)?.elements ?? []
-        expectation.commands = self.list("commands", &fields) { self.command($0, nodes) }
-        expectation.notices = self.list("notices", &fields, self.notice)
-        expectation.endsWithin = self.length("ends_within", &fields)
-        expectation.endsAfter = self.length("ends_after", &fields)
+        expectation.path = self.list("path", fields, self.step)
+        expectation.avoids = self.list("avoids", fields, self.step)?.elements ?? []
+        expectation.commands = self.list("commands", fields) { self.command($0, nodes) }
+        expectation.notices = self.list("notices", fields, self.notice)
+        expectation.endsWithin = self.length("ends_within", fields)
+        expectation.endsAfter = self.length("ends_after", fields)
         expectation.harm = fields.bool("harm").map { Spanned($0, at: node["harm"]?.span ?? node.span) }
         if let after = expectation.endsAfter, let within = expectation.endsWithin, after.value > within.value {
             self.mistakes.report(.testImpossibleTime(after.value, within.value, at: after.span))
@@ -31,13 +32,13 @@ extension TestFileReader {
         return expectation
     }
 
-    private func length(_ key: String, _ fields: inout ScenarioFields) -> Spanned<Milliseconds>? {
+    private func length(_ key: String, _ fields: ScenarioFields) -> Spanned<Milliseconds>? {
         fields.take(key).flatMap { node in fields.duration(of: node, key).map { Spanned($0, at: node.span) } }
     }
 
     private func list(
         _ key: String,
-        _ fields: inout ScenarioFields,
+        _ fields: ScenarioFields,
         _ read: (YAMLNode) -> ExpectedEvent?
     ) -> ExpectedEvents? {
         guard let node = fields.take(key) else {
@@ -91,7 +92,7 @@ extension TestFileReader {
         if let text = node.scalar?.text, !node.isNull {
             return .notice(channel: nil, severity: nil, says: text)
         }
-        guard var fields = ScenarioFields(node, what: "a notice", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "a notice", keys: .notice, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunSimulator
 import RunVocabulary
 package import RunbookSource
@@ -13,15 +14,11 @@ package import RunbookYAML
 package struct TestFileReader {
     /// Rows of tables included; each is a rehearsal, or several.
     package static let caseLimit = 2_000
-    private static let seedLimit: Int64 = 1_000
-
-    /// What a case may say besides what a scenario says.
-    private static let ownKeys = ["expect", "seed", "seeds"]
 
     private static let form = ScenarioReader.Form(
         what: "the case",
         nameKey: "case",
-        otherKeys: ownKeys + ["table"],
+        keys: .testCase,
         help: "a case begins with 'case: NAME'"
     )
 
@@ -55,7 +52,7 @@ package struct TestFileReader {
     }
 
     private mutating func file(_ root: YAMLNode) -> TestFile? {
-        guard var fields = ScenarioFields(root, what: "the test file", self.mistakes) else {
+        guard let fields = ScenarioFields(root, what: "the test file", keys: .testFile, self.mistakes) else {
             return nil
         }
         let cure = "write tests: RUNBOOK.yaml, relative to this file"
@@ -97,7 +94,7 @@ package struct TestFileReader {
     // MARK: Cases
 
     private func given(_ node: YAMLNode) -> YAMLNode? {
-        guard ScenarioFields(node, what: "'given'", self.mistakes) != nil else {
+        guard ScenarioFields(node, what: "'given'", keys: .given, self.mistakes) != nil else {
             return nil
         }
         return self.refusing(["case", "table", "row"], in: node, "'given'")
@@ -113,7 +110,7 @@ package struct TestFileReader {
         return node.without(keys)
     }
 
-    private static let knownHere = ["any scenario key"] + ownKeys
+    private static let knownHere = ["any scenario key"] + KeyTable.given.ownKeys.map(\.name)
 
     /// All cases, as long as there are not too many.
     private mutating func cases(_ nodes: [YAMLNode], _ given: YAMLNode?) -> [TestCase] {
@@ -133,7 +130,7 @@ package struct TestFileReader {
 
     /// The case, or one for each row of its table.
     private mutating func cases(_ node: YAMLNode, _ given: YAMLNode?) -> [TestCase] {
-        guard ScenarioFields(node, what: "a case", self.mistakes) != nil else {
+        guard ScenarioFields(node, what: "a case", keys: .testCase, self.mistakes) != nil else {
             return []
         }
         let whole = given.map { $0.given(to: node) } ?? node
@@ -152,7 +149,7 @@ package struct TestFileReader {
     }
 
     private mutating func row(_ row: YAMLNode, of whole: YAMLNode) -> TestCase? {
-        guard var fields = ScenarioFields(row, what: "a row", self.mistakes) else {
+        guard let fields = ScenarioFields(row, what: "a row", keys: .row, self.mistakes) else {
             return nil
         }
         let help = "name the row, such as row: the approval times out"
@@ -172,7 +169,7 @@ package struct TestFileReader {
         let span = row?.span ?? node["case"]?.span ?? node.span
         let title = row.map { "\(name) (\($0.value))" } ?? name
         self.names.append(Spanned(title, at: span))
-        guard var fields = ScenarioFields(node, what: "the case", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "the case", keys: .testCase, self.mistakes) else {
             return nil
         }
         let mistakesBefore = self.mistakes.diagnostics.count
@@ -181,8 +178,8 @@ package struct TestFileReader {
         if isLeftOut || expectation?.isEmpty == true && self.mistakes.diagnostics.count == mistakesBefore {
             self.mistakes.report(.testExpectsNothing(name, at: span))
         }
-        let seed = fields.int("seed", in: 0...(Int64.max - Self.seedLimit)).map { UInt64($0) } ?? 1
-        let count = fields.int("seeds", in: 1...Self.seedLimit).map { UInt64($0) } ?? 1
+        let seed = fields.int("seed").map { UInt64($0) } ?? 1
+        let count = fields.int("seeds").map { UInt64($0) } ?? 1
         guard var scenario = read, let expectation else {
             self.otherExpectations += expectation.map { [$0] } ?? []
             return nil
@@ -199,7 +196,8 @@ package struct TestFileReader {
     // MARK: Excuses
 
     private func excuse(_ node: YAMLNode) -> CoverageExemption? {
-        guard var fields = ScenarioFields(node, what: "an entry of 'cannot_be_walked'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "an entry of 'cannot_be_walked'", keys: .exemption, self.mistakes)
+        else {
             return nil
         }
         defer { fields.finish() }

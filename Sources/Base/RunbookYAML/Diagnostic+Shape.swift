@@ -87,4 +87,20 @@ extension Diagnostic {
             help: "use a value from \(range.lowerBound) to \(range.upperBound)"
         )
     }
+
+    package static func sameMeaning(
+        _ key: String,
+        _ other: String,
+        at span: SourceSpan,
+        first: SourceSpan
+    ) -> Self {
+        Self(
+            code: Code(522),
+            severity: .error,
+            message: "'\(key)' and '\(other)' are two names for the same setting",
+            span: span,
+            notes: [Note(message: "'\(other)' is here", span: first)],
+            help: "keep one of them"
+        )
+    }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 package import RunbookSource
 
 /// Collects what is wrong while the tree is read; reading never stops at a mistake.
@@ -9,19 +10,11 @@ package final class DiagnosticSink {
 
     /// What the reader of one kind of file wants to remember from one place of it to the next.
     package let memory: AnyObject?
-    /// Whether mappings keep in mind which keys were asked for.
-    ///
-    /// They are needed only where a mapping has a key that nobody knows, or lacks one, and nearly no file has such a place. A reader that
-    /// does without them looks at ``lacksKeys`` in the end, and reads once more if need be.
-    let remembersKeys: Bool
-    /// Whether something could not be said because of that.
-    package fileprivate(set) var lacksKeys = false
-    /// The keys that each mapping was asked for, by its place, as far as they were kept in mind.
-    package fileprivate(set) var keys: [SourceSpan: Set<String>] = [:]
+    /// The table of each mapping that has been read, by its place.
+    package fileprivate(set) var tables: [SourceSpan: KeyTable] = [:]
 
-    package init(memory: AnyObject? = nil, remembersKeys: Bool = true) {
+    package init(memory: AnyObject? = nil) {
         self.memory = memory
-        self.remembersKeys = remembersKeys
     }
 
     /// A file with more mistakes is something else than it should be, and each takes memory.
@@ -36,24 +29,7 @@ package final class DiagnosticSink {
     }
 }
 
-/// Keys of which a mapping has one, such as the verbs of a step.
-package struct KeyChoice: ExpressibleByArrayLiteral, Sendable {
-    /// In the order in which messages name them.
-    package let words: [String]
-    /// The marks of all of them: most other keys have none of these.
-    private let marks: UInt64
-
-    package init(arrayLiteral words: String...) {
-        self.words = words
-        self.marks = words.reduce(0) { $0 | MappingReader.mark(of: $1) }
-    }
-
-    func contains(_ word: String) -> Bool {
-        self.marks & MappingReader.mark(of: word) != 0 && self.words.contains(word)
-    }
-}
-
-/// Takes the values of a mapping by key, and says at the end which keys nobody knew.
+/// Reads the values of a mapping by key, and reports the keys that its table does not have.
 ///
 /// Every `take` reports a value of the wrong shape and returns nothing for it, so that a caller cannot tell it from a missing one; what is
 /// *required* is reported once, by ``finish(reportingUnknownKeys:)``, and not at all when it is only misspelt.
@@ -71,19 +47,24 @@ package struct MappingReader {
     /// The mapping's own place, and that of the key it belongs to.
     package let span: SourceSpan
     private let pairs: [YAMLPair]
-    /// The marks of all its keys: one look rules out nearly every key that is not there, and most are not.
-    private let marks: UInt64
     package let sink: DiagnosticSink
-    /// Every key that was asked for, some of them twice; see ``DiagnosticSink/remembersKeys``.
-    private var known: [String] = []
-    private let remembersKeys: Bool
-    /// Which of the first pairs were asked for, one bit for each.
-    private var taken: UInt64 = 0
+    /// The accepted keys.
+    ///
+    /// A caller replaces it if one key decides which others are valid.
+    package var table: KeyTable
+    /// Keys outside the table that the caller has reported in its own way.
+    private var claimed: Set<String> = []
     private var missing: [(key: String, help: String?)] = []
 
     /// Nothing, and a diagnostic, when the node is no mapping.
-    package init?(_ node: YAMLNode, what: String, sink: DiagnosticSink, help: @autoclosure () -> String? = nil) {
-        self.init(node, kind: what, name: nil, sink: sink, help: help())
+    package init?(
+        _ node: YAMLNode,
+        what: String,
+        keys: KeyTable,
+        sink: DiagnosticSink,
+        help: @autoclosure () -> String? = nil
+    ) {
+        self.init(node, kind: what, name: nil, keys: keys, sink: sink, help: help())
     }
 
     /// A mapping that is called `kind 'name'`, or `'name'` without a kind.
@@ -91,6 +72,7 @@ package struct MappingReader {
         _ node: YAMLNode,
         kind: String,
         name: String?,
+        keys: KeyTable,
         sink: DiagnosticSink,
         help: @autoclosure () -> String? = nil
     ) {
@@ -98,102 +80,46 @@ package struct MappingReader {
         self.name = name
         self.span = node.span
         self.sink = sink
-        guard case .mapping(let pairs) = node.kind else {
-            self.pairs = []
-            self.marks = 0
-            self.remembersKeys = false
+        self.table = keys
+        self.pairs = node.mapping ?? []
+        guard node.mapping != nil else {
             sink.report(.wrongShape(self.what, needed: "a mapping of keys to values", found: node, help: help()))
             return nil
         }
-        self.pairs = pairs
-        var marks: UInt64 = 0
-        for index in pairs.indices {
-            marks |= Self.mark(of: pairs[index].key.text)
-        }
-        self.marks = marks
-        // Of so many keys those that were asked for are looked up.
-        self.remembersKeys = sink.remembersKeys || pairs.count > UInt64.bitWidth
     }
 
     // MARK: Keys
 
-    /// The value of a key, if it is there.
-    package mutating func take(_ key: String) -> YAMLNode? {
-        self.claim(key).map { self.pairs[$0].value }
+    /// The value of a key or of one of its aliases.
+    package func take(_ key: String) -> YAMLNode? {
+        self.pair(key)?.value
     }
 
-    package mutating func pair(_ key: String) -> YAMLPair? {
-        self.claim(key).map { self.pairs[$0] }
+    package func pair(_ key: String) -> YAMLPair? {
+        assert(self.table.contains(key), "'\(key)' is not in the key table '\(self.table.name)'")
+        return self.writtenPair(key) ?? self.table.aliases[key]?.lazy.compactMap(self.writtenPair).first
     }
 
-    /// Asks for a key, and says which of the pairs has it: nodes are large, and most keys are looked at where they lie.
-    private mutating func claim(_ key: String) -> Int? {
-        if self.remembersKeys {
-            self.known.append(key)
-        }
-        guard let index = self.index(of: key) else {
-            return nil
-        }
-        self.taken |= Self.bit(index)
-        return index
-    }
-
-    private func index(of key: String) -> Int? {
-        guard self.marks & Self.mark(of: key) != 0 else {
-            return nil
-        }
-        for index in self.pairs.indices where self.pairs[index].key.text == key {
-            return index
-        }
-        return nil
-    }
-
-    /// One bit, which keys of another length or beginning mostly do not share.
-    fileprivate static func mark(of key: String) -> UInt64 {
-        let bytes = key.utf8
-        return 1 &<< ((UInt64(bytes.first ?? 0) &+ UInt64(bytes.count) &* 7) & 63)
-    }
-
-    /// A mapping of more keys than bits has its later ones looked up.
-    private static func bit(_ index: Int) -> UInt64 { index < UInt64.bitWidth ? 1 << UInt64(index) : 0 }
-
-    /// Whether somebody asked for the key at this place.
-    private func isKnown(_ index: Int) -> Bool {
-        index < UInt64.bitWidth
-            ? self.taken & Self.bit(index) != 0 : self.known.contains(self.pairs[index].key.text)
+    private func writtenPair(_ key: String) -> YAMLPair? {
+        self.pairs.first { $0.key.text == key }
     }
 
     /// The pairs with one of these keys, in the order of the file.
-    package mutating func pairs(of keys: [String]) -> [YAMLPair] {
-        if self.remembersKeys {
-            self.known += keys
-        }
-        var found: [Int] = []
-        for key in keys {
-            if let index = self.index(of: key) {
-                self.taken |= Self.bit(index)
-                found.append(index)
-            }
-        }
-        return found.count > 1 ? found.sorted().map { self.pairs[$0] } : found.map { self.pairs[$0] }
+    package func pairs(of keys: [String]) -> [YAMLPair] {
+        self.pairs.filter { keys.contains($0.key.text) }
+    }
+
+    /// Returns the pairs with these keys, and keeps ``finish(reportingUnknownKeys:)`` from reporting them.
+    package mutating func claim(_ keys: [String]) -> [YAMLPair] {
+        let keys = Set(keys)
+        self.claimed.formUnion(keys)
+        return self.pairs.filter { keys.contains($0.key.text) }
     }
 
     /// The pair with one of these keys that comes first, and the second one, if there are two.
-    package mutating func choice(of keys: KeyChoice) -> (pair: YAMLPair, second: YAMLPair?)? {
-        if self.remembersKeys {
-            self.known += keys.words
-        }
-        var first: Int?
-        var second: Int?
-        for index in self.pairs.indices where keys.contains(self.pairs[index].key.text) {
-            self.taken |= Self.bit(index)
-            if first == nil {
-                first = index
-            } else if second == nil {
-                second = index
-            }
-        }
-        return first.map { (self.pairs[$0], second.map { self.pairs[$0] }) }
+    package func choice(of keys: [String]) -> (pair: YAMLPair, second: YAMLPair?)? {
+        let found = self.pairs(of: keys)
+        return found.first.map { ($0, found.dropFirst().first) }
     }
 
     package mutating func require(_ key: String, because help: String? = nil) -> YAMLNode? {
@@ -209,23 +135,19 @@ package struct MappingReader {
     /// A mapping with more strange keys is something else altogether.
     private static let strangeLimit = 100
 
-    /// Reports the keys that were not asked for, with the nearest of those that were, and the required ones that are not there.
+    /// Reports unknown keys with a suggestion, missing keys, and keys that are given together with an alias.
     ///
-    /// - Parameter reportingUnknownKeys: whether everything that may be there has been asked for. A required key that is misspelt is
-    ///   reported either way: otherwise nothing would be said of it.
+    /// - Parameter reportingUnknownKeys: `false` if the valid keys depend on a key that is missing or invalid. A
+    ///   misspelt required key is reported in either case.
     package func finish(reportingUnknownKeys: Bool = true) {
-        guard self.remembersKeys else {
-            self.sink.lacksKeys = self.sink.lacksKeys || self.hasStrangeKeys || !self.missing.isEmpty
-            return
-        }
-        self.sink.keys[self.span] = Set(self.known)
+        self.sink.tables[self.span] = self.table
+        self.reportRepeatedKeys()
         var misspelt: [String] = []
-        if self.hasStrangeKeys {
-            let strange = self.pairs.indices.filter { !self.isKnown($0) }.map { self.pairs[$0] }
+        let strange = self.unknownPairs
+        if !strange.isEmpty {
             let present = Set(self.pairs.map(\.key.text))
-            var seen = present
-            let absent = self.known.filter { seen.insert($0).inserted }
-            let known = Set(self.known).sorted()
+            let absent = self.table.names.filter { !present.contains($0) }
+            let known = self.table.names.sorted()
             for pair in strange.prefix(Self.strangeLimit) {
                 let meant = DidYouMean.suggestion(for: pair.key.text, among: absent)
                 // A strange key where one is missing was probably meant to be that one.
@@ -244,41 +166,47 @@ package struct MappingReader {
         }
     }
 
-    /// Where a key is written, without asking for it.
-    package func keySpan(_ key: String) -> SourceSpan? {
-        self.index(of: key).map { self.pairs[$0].key.span }
-    }
-
-    private var hasStrangeKeys: Bool {
-        self.pairs.indices.contains { !self.isKnown($0) }
-    }
-
-    /// The single texts that stand behind keys that nobody knows, where keys are kept in mind.
-    package var strangeWords: [String] {
-        guard self.remembersKeys, self.hasStrangeKeys else {
-            return []
+    private func reportRepeatedKeys() {
+        for (name, aliases) in self.table.aliases {
+            let keys = ([name] + aliases).compactMap { self.writtenPair($0)?.key }
+            if keys.count > 1 {
+                self.sink.report(.sameMeaning(keys[1].text, keys[0].text, at: keys[1].span, first: keys[0].span))
+            }
         }
-        return self.pairs.indices.filter { !self.isKnown($0) }.compactMap { self.pairs[$0].value.spannedText?.value }
     }
 
-    /// Whether a key that nobody knows looks like one of these.
+    /// The place of a key that is written with exactly this name.
+    package func keySpan(_ key: String) -> SourceSpan? {
+        self.writtenPair(key)?.key.span
+    }
+
+    private var unknownPairs: [YAMLPair] {
+        self.pairs.filter { !self.table.contains($0.key.text) && !self.claimed.contains($0.key.text) }
+    }
+
+    /// The keys that the table does not have.
+    package var unknownKeys: [String] {
+        self.unknownPairs.map(\.key.text)
+    }
+
+    /// The scalar values of unknown keys.
+    package var strangeWords: [String] {
+        self.unknownPairs.compactMap { $0.value.spannedText?.value }
+    }
+
+    /// Whether an unknown key looks like one of these.
     package func hasMisspelling(of keys: [String]) -> Bool {
-        self.hasStrangeKeys && self.unknownKeys.contains { DidYouMean.suggestion(for: $0, among: keys) != nil }
+        self.unknownKeys.contains { DidYouMean.suggestion(for: $0, among: keys) != nil }
     }
 
     // MARK: Shapes
 
-    package mutating func text(_ key: String) -> Spanned<String>? {
-        guard let index = self.claim(key) else {
-            return nil
-        }
-        // A list of its own keeps the node where it lies.
-        let pairs = self.pairs
-        return pairs[index].value.spannedText ?? self.text(pairs[index].value, key)
+    package func text(_ key: String) -> Spanned<String>? {
+        self.pair(key).flatMap { self.text($0.value, $0.key.text) }
     }
 
     package mutating func requiredText(_ key: String, because help: String? = nil) -> Spanned<String>? {
-        self.require(key, because: help).flatMap { self.text($0, key) }
+        self.require(key, because: help) == nil ? nil : self.text(key)
     }
 
     package func text(_ node: YAMLNode, _ key: String, isInList: Bool = false) -> Spanned<String>? {
@@ -297,20 +225,23 @@ package struct MappingReader {
     }
 
     /// A list of texts; a single text is a list of one.
-    package mutating func texts(_ key: String) -> [Spanned<String>]? {
-        guard let node = self.take(key) else {
+    package func texts(_ key: String) -> [Spanned<String>]? {
+        guard let pair = self.pair(key) else {
             return nil
         }
+        let (key, node) = (pair.key.text, pair.value)
         guard case .sequence(let elements) = node.kind else {
             return self.text(node, key).map { [$0] }
         }
         return elements.compactMap { self.text($0, key, isInList: true) }
     }
 
-    package mutating func int(_ key: String, in range: ClosedRange<Int>) -> Spanned<Int>? {
-        guard let node = self.take(key) else {
-            return nil
-        }
+    /// An integer within the limits that the table gives.
+    package func int(_ key: String) -> Spanned<Int>? {
+        self.take(key).flatMap { self.int($0, key, in: self.table.range(of: key)) }
+    }
+
+    package func int(_ node: YAMLNode, _ key: String, in range: ClosedRange<Int>) -> Spanned<Int>? {
         guard case .int(let number) = node.scalar?.resolved, let value = Int(exactly: number) else {
             let help = "write it in digits, without quotes or a leading 0"
             self.sink.report(.wrongShape("'\(key)'", needed: "a whole number", found: node, help: help))
@@ -323,7 +254,12 @@ package struct MappingReader {
         return Spanned(value, at: node.span)
     }
 
-    package mutating func bool(_ key: String) -> Spanned<Bool>? {
+    /// A boolean, or the table's default.
+    package func flag(_ key: String) -> Bool {
+        self.bool(key)?.value ?? self.table.defaultValue(of: key)
+    }
+
+    package func bool(_ key: String) -> Spanned<Bool>? {
         guard let node = self.take(key) else {
             return nil
         }
@@ -342,7 +278,7 @@ package struct MappingReader {
     }
 
     @inlinable
-    package mutating func word<Word: RawRepresentable & CaseIterable & Sendable>(
+    package func word<Word: RawRepresentable & CaseIterable & Sendable>(
         _ key: String,
         _ type: Word.Type = Word.self
     ) -> Spanned<Word>? where Word.RawValue == String {
@@ -381,7 +317,7 @@ package struct MappingReader {
         self.sink.report(.unknownWord(word.value, for: key, at: word.span, known: known))
     }
 
-    package mutating func elements(_ key: String, _ needed: String) -> [YAMLNode]? {
+    package func elements(_ key: String, _ needed: String) -> [YAMLNode]? {
         guard let node = self.take(key) else {
             return nil
         }
@@ -394,7 +330,7 @@ package struct MappingReader {
     }
 
     /// The pairs of a mapping whose keys are names of the author's own.
-    package mutating func named(_ key: String, _ needed: String) -> [(name: Spanned<String>, value: YAMLNode)]? {
+    package func named(_ key: String, _ needed: String) -> [(name: Spanned<String>, value: YAMLNode)]? {
         guard let node = self.take(key) else {
             return nil
         }
@@ -416,13 +352,12 @@ extension MappingReader {
         self.kind = what
         self.span = span
         self.pairs = []
-        self.marks = 0
-        self.remembersKeys = false
         self.sink = sink
+        self.table = .userDefined
     }
+}
 
-    /// The keys that nobody has asked for yet.
-    package var unknownKeys: [String] {
-        self.pairs.indices.filter { !self.isKnown($0) }.map { self.pairs[$0].key.text }
-    }
+extension KeyTable {
+    /// The table of a mapping whose keys the user chooses; its reader is not finished.
+    package static let userDefined = KeyTable("user_defined", [])
 }

@@ -46,7 +46,6 @@ package struct YAMLDocument: Sendable {
         return Self(file: file, root: root, diagnostics: screening.diagnostics.inSourceOrder())
     }
 
-
     /// Reads bytes as they come from a disk or a stranger.
     package static func parse(
         path: String,

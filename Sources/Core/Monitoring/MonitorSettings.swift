@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 package import RunPlan
 package import RunVocabulary
 
 /// How a cluster is watched, and the limits that no runbook can switch off.
-package struct MonitorSettings: Hashable, Sendable {
+package struct MonitorSettings: Hashable, Settings {
     /// Each node is looked at once in this time.
     package var every = Milliseconds.seconds(10)
     /// How long a look may take.
@@ -106,4 +107,153 @@ package struct Retention: Hashable, Sendable {
         [self.age.map { "older than \($0)" }, self.runs.map { "beyond the newest \($0)" }].compactMap { $0 }
             .joined(separator: ", or ")
     }
+}
+
+/// The configuration keys that these settings store.
+extension MonitorSettings {
+    private static let count = ValueType.int(1...limitCeiling)
+    private static let period = ValueType.duration(atLeast: .seconds(1))
+
+    /// The keys under `monitoring`.
+    package static let monitoringKeys: [Key] = [
+        Key("interval", period, \Self.every, "The time between probes of a node."),
+        Key(
+            "timeout",
+            .duration(atLeast: Milliseconds(100)),
+            \Self.timeout,
+            "The timeout of a probe. It must be shorter than the interval; the default is at most four fifths of it."
+        ),
+        Key("down_after", .int(1...100), \Self.downAfter, "The failed probes in a row after which a node is down."),
+        Key("up_after", .int(1...100), \Self.upAfter, "The successful probes in a row after which a node is up."),
+        Key("max_concurrent_operations", .int(1...256), \Self.width, "The maximum number of concurrent probes."),
+    ]
+
+    /// The keys under `watch`.
+    package static let watchKeys: [Key] = [
+        Key("channels", .texts, \Self.channels, "The channels for the daemon's decisions and approval requests."),
+        Key("ask", .table(askKeys), "The approval that a triggered run may need before it starts."),
+        Key(
+            "cooldown",
+            .duration(atLeast: .zero),
+            \Self.cooldown,
+            "The minimum time between triggered runs of one runbook, unless its trigger sets another."
+        ),
+        Key("concurrent_runs", .int(1...100), \Self.concurrentRuns, "The maximum number of triggered runs at once."),
+        Key(
+            "panic_threshold",
+            .int(0...100),
+            \Self.panicThreshold,
+            "If more than this percentage of a runbook's nodes are down, it starts only with 'mass_failure: true' and an approval."
+        ),
+        Key("limit", .table(limitKeys), "The rate limit on triggered runs of all runbooks together."),
+        Key("brake", .table(brakeKeys), "The circuit breaker for repeated runs of one runbook."),
+        Key("flap", .table(flapKeys), "Flap detection. The state of a flapping node is unknown until it is stable."),
+        Key("touch", .table(touchKeys), "Blast-radius limits, for manual and triggered runs."),
+        Key("alert_expiry", period, \Self.alertExpiry, "A waiting alert expires if it is not repeated for this long."),
+        Key(
+            "heartbeat",
+            .duration(atLeast: .minutes(1)),
+            \Self.heartbeat,
+            "The interval of a message to the channels that the daemon is alive. Off by default."
+        ),
+    ]
+
+    package static let retentionKeys = KeyTable(
+        "retention",
+        [
+            Key(
+                "age",
+                .duration(atLeast: Retention.least),
+                \Self.retention.age,
+                "Runs that ended longer ago are pruned."
+            ),
+            Key(
+                "runs",
+                .int(Retention.runRange),
+                \Self.retention.runs,
+                "The number of runs to keep. Older runs are pruned if they ended at least 7d ago."
+            ),
+        ]
+    )
+
+    private static let askKeys = KeyTable(
+        "ask",
+        [
+            Key("from", .texts, "The approvers, as role:NAME or person:NAME. One approval is enough."),
+            Key("timeout", period, \Self.askFor, "The time to answer. After it the run ends without any action."),
+        ]
+    )
+
+    private static let limitKeys = KeyTable(
+        "limit",
+        [
+            Key("runs", count, \Self.limit, "The maximum number of starts in the window."),
+            Key("within", period, \Self.limitWindow, "The length of the window."),
+        ]
+    )
+
+    private static let brakeKeys = KeyTable(
+        "brake",
+        [
+            Key(
+                "ask_after",
+                count,
+                \Self.startsBeforeAsking,
+                "After this many runs in the window, the next needs an approval."
+            ),
+            Key(
+                "refuse_after",
+                count,
+                \Self.startsBeforeRefusing,
+                "After this many runs in the window, no more are triggered."
+            ),
+            Key(
+                "failures",
+                count,
+                \Self.failuresBeforeHolding,
+                "After this many unsuccessful runs in a row, the next waits."
+            ),
+            Key("within", period, \Self.brakeWindow, "The length of the window."),
+        ]
+    )
+
+    private static let flapKeys = KeyTable(
+        "flap",
+        [
+            Key("changes", count, \Self.flapChanges, "A node with more changes of health in the window is flapping."),
+            Key("within", period, \Self.flapWindow, "The length of the window."),
+        ]
+    )
+
+    private static let touchKeys = KeyTable(
+        "touch",
+        [
+            Key(
+                "per_run",
+                count,
+                \Self.touch.perRun,
+                "The most targets that one run may change. Defaults to 10 for triggered runs, and to no limit for manual ones."
+            ),
+            Key(
+                "per_failure_domain",
+                count,
+                \Self.touch.perDomain,
+                "The same for one rack, or for one datacenter without racks. Defaults to 5 for triggered runs."
+            ),
+            Key("together", .table(togetherKeys), "Limits for all runs together."),
+        ]
+    )
+
+    private static let togetherKeys = KeyTable(
+        "together",
+        [
+            Key(
+                "targets",
+                count,
+                "The most targets that all runs may change in the window. For triggered runs it defaults to 20, or to 'per_run' if that is larger."
+            ),
+            Key("per_failure_domain", count, "The same for one rack, or for one datacenter without racks."),
+            Key("within", period, default: SharedBlastRadiusLimits().window, "The length of the window."),
+        ]
+    )
 }

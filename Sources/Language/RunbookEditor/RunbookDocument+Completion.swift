@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import KeyTables
 import RunbookCompiler
 import RunbookLanguage
 import RunbookSource
@@ -52,7 +53,7 @@ extension RunbookDocument {
         return (self.values(rule, context), replaced)
     }
 
-    private func rule(at path: [CursorContext.Component]) -> RunbookGrammar.RuleID? {
+    private func rule(at path: [CursorContext.Component]) -> ValueType? {
         var rule = self.grammar.root
         for component in path {
             let next =
@@ -69,7 +70,7 @@ extension RunbookDocument {
         return rule
     }
 
-    private func keys(_ rule: RunbookGrammar.RuleID, _ context: CursorContext) -> [Completion] {
+    private func keys(_ rule: ValueType, _ context: CursorContext) -> [Completion] {
         let present = Set(context.siblings.keys)
         var excluded = self.grammar.excludedKeys(in: rule, besides: present)
         let verbs = Set(self.grammar.isNamed("step", rule) ? self.grammar.verbs : [])
@@ -79,7 +80,7 @@ extension RunbookDocument {
         let dash = context.lacksDash ? "- " : ""
         return self.grammar.keys(of: rule).filter { !present.contains($0.name) && !excluded.contains($0.name) }
             .map { key in
-                let isCollection = self.grammar.isCollection(key.rule)
+                let isCollection = self.grammar.isCollection(key.type)
                 return Completion(
                     label: key.name,
                     kind: verbs.contains(key.name) ? .verb : .key,
@@ -92,7 +93,7 @@ extension RunbookDocument {
 
     // MARK: Values
 
-    private func values(_ rule: RunbookGrammar.RuleID, _ context: CursorContext) -> [Completion] {
+    private func values(_ rule: ValueType, _ context: CursorContext) -> [Completion] {
         let references = self.grammar.references(of: rule)
         var items = self.grammar.words(of: rule).map { Completion(label: $0, kind: .word, text: $0, rank: 0) }
         if references.contains(.step) {

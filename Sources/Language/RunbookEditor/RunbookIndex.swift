@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CELExpressions
+package import KeyTables
 package import RunbookCompiler
 package import RunbookSource
 package import RunbookYAML
@@ -46,7 +47,7 @@ package struct RunbookIndex: Sendable {
     }
 
     package struct KeyPlace: Sendable {
-        package let key: RunbookGrammar.Key
+        package let key: Key
         package let span: SourceSpan
         package let isChoice: Bool
     }
@@ -134,7 +135,7 @@ extension RunbookIndex {
         var key = ""
     }
 
-    private mutating func walk(_ node: YAMLNode, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
+    private mutating func walk(_ node: YAMLNode, _ rule: ValueType, _ around: StepContext) {
         // What an alias brings in stands elsewhere, and is read there.
         guard node.alias == nil else {
             return
@@ -160,7 +161,7 @@ extension RunbookIndex {
         }
     }
 
-    private mutating func walk(_ pair: YAMLPair, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
+    private mutating func walk(_ pair: YAMLPair, _ rule: ValueType, _ around: StepContext) {
         guard let value = self.grammar.value(of: pair.key.text, in: rule) else {
             return
         }
@@ -197,7 +198,7 @@ extension RunbookIndex {
         self.mentions.append(Mention(symbol: symbol, span: span, isDefinition: false, whole: span))
     }
 
-    private mutating func read(_ scalar: YAMLScalar, _ rule: RunbookGrammar.RuleID, _ around: StepContext) {
+    private mutating func read(_ scalar: YAMLScalar, _ rule: ValueType, _ around: StepContext) {
         let references = self.grammar.references(of: rule)
         guard !references.isEmpty, !scalar.text.isEmpty else {
             return

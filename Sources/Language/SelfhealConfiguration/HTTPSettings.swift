@@ -1,10 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 package import RunVocabulary
 
 /// What `selfheal serve` answers over HTTP.
-package struct HTTPSettings: Hashable, Sendable {
+package struct HTTPSettings: Hashable, Settings {
     /// How one knows who posts.
     package enum Key: Hashable, Sendable {
         /// `Authorization: Bearer …`.
@@ -32,10 +33,48 @@ package struct HTTPSettings: Hashable, Sendable {
     package var alertmanager: Key?
     package var webhooks: [Webhook]
 
+    package init() {
+        self.init(address: "", port: 0)
+    }
+
     package init(address: String, port: Int, alertmanager: Key? = nil, webhooks: [Webhook] = []) {
         self.address = address
         self.port = port
         self.alertmanager = alertmanager
         self.webhooks = webhooks
     }
+}
+
+extension KeyTable {
+    static let http = KeyTable(
+        "http",
+        [
+            Key("listen", .text, required: true, "A numeric address and a port, such as 127.0.0.1:9480."),
+            Key(
+                "alertmanager",
+                .table(.httpKey),
+                "The authentication for /alertmanager. Without it, no alerts are accepted."
+            ),
+            Key("webhooks", .map(.table(.httpKey)), "The authentication for each /webhooks/NAME."),
+        ]
+    )
+
+    static let httpKey = KeyTable(
+        "http_authentication",
+        [
+            Key("token", .text, "A token that the sender gives as 'Authorization: Bearer TOKEN'."),
+            Key(
+                "signing_key",
+                .text,
+                "A key for signed requests. X-Selfheal-Signature must be 'v1=' and the hexadecimal HMAC-SHA256 of 'TIMESTAMP.BODY'."
+            ),
+            Key(
+                "open",
+                .bool,
+                default: false,
+                "Accepts requests without authentication. Use it only with a loopback address."
+            ),
+        ],
+        rules: [.exactlyOne(of: ["token", "signing_key", "open"])]
+    )
 }

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunbookSource
-import RunbookYAML
+package import KeyTables
+package import RunVocabulary
 
 /// `logging:`: what `selfheal serve` writes, how, and where.
-package struct LogSettings: Hashable, Sendable {
-    package enum Level: String, Hashable, Sendable, CaseIterable {
+package struct LogSettings: Hashable, Settings {
+    package enum Level: String, Hashable, SettingValue, CaseIterable {
         /// The same as `info`, which is everything.
         case debug
         case info
@@ -14,7 +14,7 @@ package struct LogSettings: Hashable, Sendable {
         case error
     }
 
-    package enum Format: String, Hashable, Sendable, CaseIterable {
+    package enum Format: String, Hashable, SettingValue, CaseIterable {
         case text
         case json
     }
@@ -32,23 +32,30 @@ package struct LogSettings: Hashable, Sendable {
     package init() {}
 }
 
-extension ConfigurationReader {
-    func logging(_ root: inout MappingReader) -> LogSettings {
-        var settings = LogSettings()
-        root.section("logging") { logging, _ in
-            self.skip(["audit"], &logging)
-            if let word = logging.text("level") {
-                if let level = LogSettings.Level(rawValue: word.value.lowercased()) {
-                    settings.level = level
-                } else {
-                    logging.refuse(word, for: "level", known: LogSettings.Level.allCases.map(\.rawValue))
-                }
-            }
-            settings.format = logging.word("format", LogSettings.Format.self)?.value ?? settings.format
-            settings.file = logging.text("file").map { self.folders.resolve($0) }
-            settings.limitBytes = logging.int("max_size_mb", in: 1...100_000).map { $0.value << 20 }
-            settings.backups = logging.int("backup_count", in: 1...100)?.value ?? settings.backups
-        }
-        return settings
+extension LogSettings {
+    static let keys = KeyTable(
+        "logging",
+        [
+            Key(
+                "level",
+                .word(of: Level.self, ignoringCase: true),
+                \Self.level,
+                "The lowest level that is logged. 'debug' is the same as 'info'."
+            ),
+            Key("format", .word(of: Format.self), \Self.format, "The format of log lines."),
+            Key("file", .path, \Self.file, "The log file. Defaults to standard output."),
+            Key(
+                "max_size_mb",
+                .int(1...100_000),
+                \Self.limitMegabytes,
+                "The size at which the file is rotated. Off by default."
+            ),
+            Key("backup_count", .int(1...100), \Self.backups, "The number of rotated files to keep."),
+        ] + UnsupportedKeys.entries(["audit"])
+    )
+
+    private var limitMegabytes: Int? {
+        get { self.limitBytes.map { $0 >> 20 } }
+        set { self.limitBytes = newValue.map { $0 << 20 } }
     }
 }

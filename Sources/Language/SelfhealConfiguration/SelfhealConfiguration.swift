@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 package import Monitoring
 package import RunPlan
 package import RunVocabulary
@@ -8,14 +9,14 @@ package import RunbookSource
 package import RunbookYAML
 
 /// What `selfheal.yaml` says: the cluster, the people, the ways to reach them, and where runs are kept.
-package struct SelfhealConfiguration: Hashable, Sendable {
-    package var inventory: Inventory
+package struct SelfhealConfiguration: Hashable, Settings {
+    package var inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
     /// In the order of the file; no two share a name or a unix user.
-    package var people: [Person]
+    package var people: [Person] = []
     /// In the order of the file; names are distinct.
-    package var channels: [Channel]
+    package var channels: [Channel] = []
     /// Where the journal lies; `.selfheal` beside the configuration's file unless it says otherwise.
-    package var storeFolder: String
+    package var storeFolder = ".selfheal"
     /// The unix group whose members may speak to the engine; without one only its own user and root can.
     package var storeGroup: String?
     /// Whether anybody may vote in somebody else's name, which is for practice alone.
@@ -23,9 +24,9 @@ package struct SelfhealConfiguration: Hashable, Sendable {
     /// Whether the person who started a run counts among those who approve it.
     package var requesterMayApprove = false
     /// How `selfheal serve` watches, and what it keeps to.
-    package var watch: MonitorSettings
+    package var watch = MonitorSettings()
     /// The runbooks that it starts; paths of files, in the order of the file.
-    package var watchedRunbooks: [Spanned<String>]
+    package var watchedRunbooks: [Spanned<String>] = []
     /// What runbooks leave to the site, in the order of the file; names are distinct.
     package var settings: [GivenSetting] = []
     /// What parameters of runbooks are here unless a run is given another value.
@@ -37,6 +38,8 @@ package struct SelfhealConfiguration: Hashable, Sendable {
     package var variables: Set<String> = []
     /// The values behind the references in the inventory, the settings and the defaults.
     package var secrets = ConfiguredSecrets()
+
+    package init() {}
 
     /// Reads a document that was parsed with ``YAMLFeatures/configuration``, and all that belongs to it.
     ///
@@ -132,7 +135,7 @@ package struct SelfhealConfiguration: Hashable, Sendable {
         return (loaded.configuration, loaded.diagnostics)
     }
 
-    /// An anchored mapping is read wherever it is merged, and is wrong there each time in the same way.
+    /// Removes repeated diagnostics, which arise from anchors and from keys that are read twice.
     private static func unique(_ diagnostics: [Diagnostic]) -> [Diagnostic] {
         var seen: Set<Diagnostic> = []
         return diagnostics.filter { seen.insert($0).inserted }
@@ -178,4 +181,121 @@ package struct Person: Hashable, Sendable {
         case .person(let name): self.name == name
         }
     }
+}
+
+extension FileFormat {
+    package static let configuration = FileFormat(
+        title: "Selfheal configuration",
+        description:
+            "selfheal.yaml describes the cluster, the approvers and the notification channels. In a value, ${NAME} inserts an environment variable and ${file:PATH} the first line of a file. A relative path is resolved from the directory of its file.",
+        keys: SelfhealConfiguration.keys
+    )
+}
+
+/// The top-level keys, and the sections that this type stores itself.
+extension SelfhealConfiguration {
+    static let keys = KeyTable(
+        "configuration",
+        [clusterKeys, engineKeys, layerKeys, compatibilityKeys].flatMap { $0 },
+        rules: [.atLeastOne(["cluster", "include"])]
+    )
+
+    private static let clusterKeys: [Key] = [
+        Key("cluster", .table(.cluster), "The cluster and its nodes."),
+        Key("ssh", .table(.ssh), "The default SSH settings of nodes."),
+        Key("services", .services, "The commands behind a runbook's 'service', by service name."),
+        Key("kafka", .table(.kafka), "TLS and SASL for Kafka probes."),
+        Key("kubernetes", .table(.kubernetes), "The API server for Kubernetes probes."),
+        Key(
+            "endpoints",
+            ValueType.list(.table(.endpoint)).with(["maxItems": ConfigurationReader.endpointLimit.settingJSON]),
+            "Credentials, headers, a CA file and a proxy for HTTP probes and requests, by URL prefix."
+        ),
+        Key(
+            "clusters",
+            .map(.table(.otherCluster), keys: .identifier),
+            "Other clusters, such as a mirror. Expressions read them as 'clusters.NAME'."
+        ),
+        Key(
+            "settings",
+            .map(.text, keys: .string(matching: "^[a-z][a-z0-9_]{0,63}$", label: "name")),
+            "Values for every runbook that declares a setting of the same name."
+        ),
+        Key("defaults", .map(.map(.text)), "Defaults of parameters, by runbook. They replace the runbook's own."),
+    ]
+
+    private static let engineKeys: [Key] = [
+        Key("people", .list(.table(.person)), "The people who may approve and settle."),
+        Key("notifications", .table(.notifications), "The notification channels."),
+        Key("monitoring", section: .monitoring, \Self.watch, "The daemon's health checks."),
+        Key("watch", section: .watch, \Self.watch, "The runbooks that the daemon triggers, and its guard rails."),
+        Key("http", optionalSection: .http, \Self.http, "The daemon's HTTP server, for metrics, health and alerts."),
+        Key("logging", section: LogSettings.keys, \Self.logging, "The daemon's log."),
+        Key(
+            "retention",
+            section: MonitorSettings.retentionKeys,
+            \Self.watch,
+            "The pruning of finished runs. By default they are kept forever."
+        ),
+        Key("store", .table(storeKeys), "The location of the store."),
+        Key("security", .table(securityKeys), "Rules for approvals."),
+    ]
+
+    private static let layer = ValueType.map(.anything).named("layer", label: "configuration")
+
+    private static let layerKeys: [Key] =
+        [
+            Key("include", .oneOrList(.path), "Files that this one overrides, in order."),
+            Key("base_config", layer, "Values that the rest of this file and its includes override."),
+            Key(
+                "environment",
+                .identifier,
+                "The environment whose overrides apply, unless --environment selects another. 'production' needs at least three brokers."
+            ),
+            Key("environments", .map(layer), "Overrides by environment. They can also be in selfheal.NAME.yaml."),
+        ] + ConfigurationLayers.namedEnvironments.map { Key($0, layer, "The same as 'environments.\($0)'.") }
+
+    private static let compatibilityKeys: [Key] =
+        [
+            Key("recovery", .table(.recovery), "Other tools' names for limits and for settings of shipped runbooks."),
+            Key(
+                "multi_datacenter",
+                .table(.multiDatacenter),
+                "Other tools' names for the failover runbooks' parameters."
+            ),
+            Key("system", .table(.system), "Other tools' name for a metrics listener."),
+        ] + UnsupportedKeys.entries(UnsupportedKeys.root)
+
+    private static let storeKeys = KeyTable(
+        "store",
+        [
+            Key("folder", .path, \Self.storeFolder, required: true, "The directory of the store."),
+            Key(
+                "group",
+                .text,
+                \Self.storeGroup,
+                "The Unix group that may use the control socket, besides the engine's user and root."
+            ),
+        ]
+    )
+
+    private static let securityKeys = KeyTable(
+        "security",
+        [
+            Key(
+                "requester_may_approve",
+                .flag,
+                \Self.requesterMayApprove,
+                "Whether the user who starts a run may also approve it."
+            ),
+            Key(
+                "speak_for_others",
+                .flag,
+                \Self.allowsSpeakingForOthers,
+                "Whether any user may vote as another with --as. Use it only in the lab."
+            ),
+            Key("ssl", .table(.securitySSL), "Other tools' name for 'kafka: { tls: true }'."),
+            Key("sasl", .table(.securitySASL), "Other tools' way to require 'kafka.sasl'."),
+        ] + UnsupportedKeys.entries(UnsupportedKeys.security)
+    )
 }

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
+
 /// Keys that a configuration may have and that this version does nothing with.
 ///
 /// They are known, so that a file brought along from another tool is told where their meaning is to be had. Most promise something that
@@ -43,6 +45,15 @@ package enum UnsupportedKeys {
         "thresholds": "set thresholds in a monitor's 'healthy:'",
         "vault": "read secrets from the environment or a file: \"${NAME}\", \"${file:PATH}\"",
     ]
+
+    /// Returns the table entries for unsupported keys.
+    static func entries(_ names: Set<String>) -> [Key] {
+        names.sorted().map { name in
+            let response =
+                self.harmless.contains(name) ? "It causes a warning." : "It is refused unless it has 'enabled: false'."
+            return Key(name, .anything, "Not supported. \(response)")
+        }
+    }
 
     static func inside(_ section: String) -> Set<String> {
         switch section {

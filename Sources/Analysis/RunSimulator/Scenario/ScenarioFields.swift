@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
@@ -16,16 +17,20 @@ package final class ScenarioErrors {
     }
 }
 
-/// Takes the values of one mapping of a scenario by key, and says at the end which keys nobody knew.
+/// Takes the values of one mapping of a scenario by key, and reports the keys that its table does not have.
 package struct ScenarioFields {
     package let what: String
     package let span: SourceSpan
     private let pairs: [YAMLPair]
     private let mistakes: ScenarioErrors
-    private var known: [String] = []
+    /// The accepted keys.
+    ///
+    /// A caller replaces it if one key decides which others are valid.
+    package var table: KeyTable
 
     /// Nothing, and a diagnostic, when the node is no mapping; a value left out is an empty one.
-    package init?(_ node: YAMLNode, what: String, _ mistakes: ScenarioErrors) {
+    package init?(_ node: YAMLNode, what: String, keys: KeyTable, _ mistakes: ScenarioErrors) {
+        self.table = keys
         self.what = what
         self.span = node.span
         self.mistakes = mistakes
@@ -38,16 +43,16 @@ package struct ScenarioFields {
         }
     }
 
-    package mutating func take(_ key: String) -> YAMLNode? {
+    package func take(_ key: String) -> YAMLNode? {
         self.pair(key)?.value
     }
 
-    package mutating func pair(_ key: String) -> YAMLPair? {
-        self.known.append(key)
+    package func pair(_ key: String) -> YAMLPair? {
+        assert(self.table.contains(key), "'\(key)' is not in the key table '\(self.table.name)'")
         return self.pairs.first { $0.key.text == key }
     }
 
-    package mutating func require(_ key: String, because help: String? = nil) -> YAMLNode? {
+    package func require(_ key: String, because help: String? = nil) -> YAMLNode? {
         guard let node = self.take(key) else {
             if !self.isMisspelt(key) {
                 self.mistakes.report(.scenarioMissing(key, in: self.what, at: self.span, help: help))
@@ -60,21 +65,21 @@ package struct ScenarioFields {
     /// Whether a key that nobody knows was probably meant for this one, which is said of it by `finish`: one mistake, one message.
     package func isMisspelt(_ key: String) -> Bool {
         self.pairs.contains {
-            !self.known.contains($0.key.text) && DidYouMean.slip(for: $0.key.text, among: [key]) != nil
+            !self.table.contains($0.key.text) && DidYouMean.slip(for: $0.key.text, among: [key]) != nil
         }
     }
 
     package func finish() {
-        for pair in self.pairs where !self.known.contains(pair.key.text) {
+        for pair in self.pairs where !self.table.contains(pair.key.text) {
             self.mistakes.report(
-                .scenarioUnknownKey(pair.key.text, in: self.what, at: pair.key.span, known: self.known)
+                .scenarioUnknownKey(pair.key.text, in: self.what, at: pair.key.span, known: self.table.names)
             )
         }
     }
 
     /// Reports the keys alone that were probably meant for one of these, where what else is there depends on it.
     package func finish(onlyMisspellingsOf keys: [String]) {
-        for pair in self.pairs where !self.known.contains(pair.key.text) {
+        for pair in self.pairs where !self.table.contains(pair.key.text) {
             if DidYouMean.slip(for: pair.key.text, among: keys) != nil {
                 self.mistakes.report(
                     .scenarioUnknownKey(pair.key.text, in: self.what, at: pair.key.span, known: keys)
@@ -85,7 +90,7 @@ package struct ScenarioFields {
 
     // MARK: Shapes
 
-    package mutating func text(_ key: String) -> String? {
+    package func text(_ key: String) -> String? {
         self.take(key).flatMap { self.text(of: $0, key) }
     }
 
@@ -98,7 +103,7 @@ package struct ScenarioFields {
     }
 
     /// A list of texts; a single text is a list of one.
-    package mutating func texts(_ key: String) -> [(text: String, span: SourceSpan)]? {
+    package func texts(_ key: String) -> [(text: String, span: SourceSpan)]? {
         self.take(key).map { self.texts(of: $0, key) }
     }
 
@@ -108,11 +113,15 @@ package struct ScenarioFields {
         }
     }
 
-    package mutating func int(_ key: String, in range: ClosedRange<Int64>) -> Int64? {
-        self.take(key).flatMap { self.int(of: $0, key, in: range) }
+    /// An integer within the limits that the table gives, or else the table's default.
+    package func int(_ key: String) -> Int64? {
+        self.take(key).flatMap { self.int(of: $0, key) } ?? self.table[key]?.defaultValue?.intValue
     }
 
-    package func int(of node: YAMLNode, _ key: String, in range: ClosedRange<Int64>) -> Int64? {
+    /// An integer within the limits of `key`; for a value in a mapping, `name` is the value's own key.
+    package func int(of node: YAMLNode, _ key: String, name: String? = nil, least: Int? = nil) -> Int64? {
+        let limits = self.table.range(of: key)
+        let (key, range) = (name ?? key, Int64(least ?? limits.lowerBound)...Int64(limits.upperBound))
         guard case .int(let value) = node.scalar?.resolved else {
             self.mistakes.report(.scenarioShape("'\(key)'", needed: "a whole number", found: node))
             return nil
@@ -124,7 +133,12 @@ package struct ScenarioFields {
         return value
     }
 
-    package mutating func bool(_ key: String) -> Bool? {
+    /// A boolean, or the table's default.
+    package func flag(_ key: String) -> Bool {
+        self.bool(key) ?? self.table.defaultValue(of: key)
+    }
+
+    package func bool(_ key: String) -> Bool? {
         guard let node = self.take(key) else {
             return nil
         }
@@ -135,7 +149,7 @@ package struct ScenarioFields {
         return value
     }
 
-    package mutating func word<Word: RawRepresentable & CaseIterable>(
+    package func word<Word: RawRepresentable & CaseIterable>(
         _ key: String,
         _ type: Word.Type = Word.self
     ) -> Word? where Word.RawValue == String {
@@ -151,8 +165,21 @@ package struct ScenarioFields {
         return word
     }
 
-    package mutating func duration(_ key: String) -> Milliseconds? {
+    package func duration(_ key: String) -> Milliseconds? {
         self.take(key).flatMap { self.duration(of: $0, key) }
+    }
+
+    /// A duration within the limits that the table gives.
+    package func limitedDuration(_ key: String) -> Milliseconds? {
+        guard let node = self.take(key), let length = self.duration(of: node, key) else {
+            return nil
+        }
+        let range = self.table.durations(of: key)
+        guard range.contains(length) else {
+            self.mistakes.report(.scenarioOutOfRange(key, length, range, at: node.span))
+            return nil
+        }
+        return length
     }
 
     package func duration(of node: YAMLNode, _ key: String) -> Milliseconds? {
@@ -167,7 +194,7 @@ package struct ScenarioFields {
     }
 
     /// `30s`, or `{ min: 20s, max: 1m }`, perhaps with `p50` and `p95`.
-    package mutating func length(_ key: String) -> DurationDistribution? {
+    package func length(_ key: String) -> DurationDistribution? {
         self.take(key).flatMap { self.length(of: $0, key) }
     }
 
@@ -175,7 +202,7 @@ package struct ScenarioFields {
         guard node.mapping != nil else {
             return self.duration(of: node, key).map { .always($0) }
         }
-        guard var fields = ScenarioFields(node, what: "'\(key)'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'\(key)'", keys: .distribution, self.mistakes) else {
             return nil
         }
         let least = fields.require("min").flatMap { fields.duration(of: $0, "min") }
@@ -207,11 +234,11 @@ package struct ScenarioFields {
     }
 
     /// How often something happens, of a hundred times.
-    package mutating func chance() -> Int? {
-        self.int("chance", in: 1...100).map { Int($0) }
+    package func chance() -> Int? {
+        self.take("chance").flatMap { self.int(of: $0, "chance") }.map { Int($0) }
     }
 
-    package mutating func elements(_ key: String) -> [YAMLNode] {
+    package func elements(_ key: String) -> [YAMLNode] {
         guard let node = self.take(key) else {
             return []
         }
@@ -223,7 +250,7 @@ package struct ScenarioFields {
     }
 
     /// The pairs of a mapping whose keys are names.
-    package mutating func named(_ key: String) -> [YAMLPair] {
+    package func named(_ key: String) -> [YAMLPair] {
         guard let node = self.take(key), !node.isNull else {
             return []
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -8,7 +9,6 @@ import RunbookYAML
 
 /// The answers of a scenario: what is asked, who is asked, since when, and what is told.
 extension ScenarioReader {
-    static let counts: ClosedRange<Int64> = 0...1_000_000_000
 
     /// In the order of their moments; of two with the same moment the later one in the file comes later.
     func answers(_ elements: [YAMLNode], _ nodes: [NodeName]) -> [Scenario.Answer] {
@@ -18,10 +18,10 @@ extension ScenarioReader {
     }
 
     private func answer(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.Answer? {
-        guard var fields = ScenarioFields(node, what: "an entry of 'answers'", self.mistakes) else {
+        guard var fields = ScenarioFields(node, what: "an entry of 'answers'", keys: .anyAnswer, self.mistakes) else {
             return nil
         }
-        let kinds = ["ssh", "http", "kafka", "tls", "prometheus", "dns", "jmx", "kubernetes"]
+        let kinds = fields.table.ownKeys.map(\.name)
         let found = kinds.compactMap { kind in fields.take(kind).map { (kind, $0) } }
         guard found.count == 1, let (kind, value) = found.first else {
             guard found.isEmpty, kinds.contains(where: fields.isMisspelt) else {
@@ -29,15 +29,15 @@ extension ScenarioReader {
                 return nil
             }
             // The keys of an answer depend on what is asked, so only the nearest one is told.
-            for key in ["on", "from", "while", "silent"] { _ = fields.take(key) }
             fields.finish(onlyMisspellingsOf: kinds)
             return nil
         }
+        fields.table = KeyTable.answers.first { $0.contains(kind) } ?? fields.table
         defer { fields.finish() }
         let targets = fields.texts("on").map { self.known($0, nodes) }
         let from = fields.duration("from") ?? .zero
-        let conditions = self.conditions(&fields)
-        let isSilent = fields.bool("silent") ?? false
+        let conditions = self.conditions(fields)
+        let isSilent = fields.flag("silent")
         var facts: [String: Fact] = [:]
         var question = Scenario.Answer.Question.kafka
         switch kind {
@@ -46,29 +46,29 @@ extension ScenarioReader {
             if value.sequence?.isEmpty == true {
                 self.mistakes.report(.scenarioShape("'ssh'", needed: "the first words of a command", found: value))
             }
-            facts["exit_status"] = .int(fields.int("exit_status", in: 0...255) ?? 0)
+            facts["exit_status"] = fields.int("exit_status").map { .int($0) }
             facts["stdout"] = .string(fields.text("stdout") ?? "")
             facts["stderr"] = .string(fields.text("stderr") ?? "")
         case "http":
             question = .http(fields.text(of: value, kind) ?? "")
-            facts["status"] = .int(fields.int("status", in: 100...599) ?? 200)
+            facts["status"] = fields.int("status").map { .int($0) }
             facts["body"] = .string(fields.text("body") ?? "")
         case "kafka": facts = self.kafkaFacts(value)
         case "tls":
             question = .tls(fields.text(of: value, kind) ?? "")
-            facts = self.certificateFacts(&fields)
+            facts = self.certificateFacts(fields)
         case "prometheus":
             question = .prometheus(fields.text(of: value, kind) ?? "")
-            facts = self.queryFacts(&fields)
+            facts = self.queryFacts(fields)
         case "dns":
             question = .dns(fields.text(of: value, kind) ?? "")
             facts["addresses"] = .strings(fields.texts("addresses")?.map(\.text) ?? [])
         case "jmx":
             question = .jmx(fields.text(of: value, kind) ?? "")
-            facts = self.attributeFacts(&fields)
+            facts = self.attributeFacts(fields)
         default:
             question = .kubernetes(fields.text(of: value, kind) ?? "")
-            facts = self.podFacts(&fields)
+            facts = self.podFacts(fields)
         }
         // Nobody is not everybody, and what could not be read has been reported.
         if targets?.isEmpty == true, !self.mistakes.diagnostics.hasErrors {
@@ -89,17 +89,13 @@ extension ScenarioReader {
     }
 
     private func kafkaFacts(_ node: YAMLNode) -> [String: Fact] {
-        guard var fields = ScenarioFields(node, what: "'kafka'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'kafka'", keys: .kafkaCounts, self.mistakes) else {
             return [:]
         }
         defer { fields.finish() }
         var facts: [String: Fact] = [:]
-        let names = [
-            "under_replicated", "offline", "offline_replicas", "at_min_isr", "under_min_isr", "reassigning",
-            "lag_seconds", "lag_messages",
-        ]
-        for name in names {
-            facts[name] = fields.int(name, in: Self.counts).map { .int($0) }
+        for name in fields.table.names {
+            facts[name] = fields.int(name).map { .int($0) }
         }
         return facts
     }

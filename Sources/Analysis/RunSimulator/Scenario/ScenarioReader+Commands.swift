@@ -1,13 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
 /// Reads the entries of `commands`.
 extension ScenarioReader {
-    private enum CommandVerb: String, CaseIterable {
+    enum CommandVerb: String, CaseIterable {
         case start
         case stop
         case restart
@@ -16,10 +17,9 @@ extension ScenarioReader {
     }
 
     private static let commandEntry = "an entry of 'commands'"
-    private static let repetitions: ClosedRange<Int64> = 1...1_000
 
     func mishap(_ node: YAMLNode, _ nodes: [NodeName]) -> Scenario.CommandOverride? {
-        guard var fields = ScenarioFields(node, what: Self.commandEntry, self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: Self.commandEntry, keys: .commandResult, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }
@@ -27,12 +27,12 @@ extension ScenarioReader {
         let step = fields.take("step").flatMap { value in
             fields.text(of: value, "step").map { Spanned($0, at: value.span) }
         }
-        let targets = self.targets(ofCommand: node, &fields, nodes)
+        let targets = self.targets(ofCommand: node, fields, nodes)
         let chance = fields.chance()
-        let conditions = self.conditions(&fields)
-        let attempt = fields.int("attempt", in: Self.repetitions)
+        let conditions = self.conditions(fields)
+        let attempt = fields.int("attempt")
         let stdout = fields.text("stdout")
-        guard let (kind, times) = self.ending(ofCommand: node, &fields) else {
+        guard let (kind, times) = self.ending(ofCommand: node, fields) else {
             return nil
         }
         var mishap = Scenario.CommandOverride(verb: verb.rawValue, step: step, nodes: targets, kind: kind, times: times)
@@ -43,7 +43,7 @@ extension ScenarioReader {
         return mishap
     }
 
-    private func targets(ofCommand node: YAMLNode, _ fields: inout ScenarioFields, _ nodes: [NodeName]) -> [NodeName] {
+    private func targets(ofCommand node: YAMLNode, _ fields: ScenarioFields, _ nodes: [NodeName]) -> [NodeName] {
         let help = "name the node (on: kafka3), or the step (step: restart)"
         guard let value = node.pair("step") == nil ? fields.require("on", because: help) : fields.take("on") else {
             return []
@@ -57,10 +57,13 @@ extension ScenarioReader {
     /// How the command ends, and how many times; the count is `nil` for always.
     private func ending(
         ofCommand node: YAMLNode,
-        _ fields: inout ScenarioFields
+        _ fields: ScenarioFields
     ) -> (kind: Scenario.CommandOverride.Kind, times: Int?)? {
-        let lowest: Int64 = node.pair("fails") == nil ? 0 : 1
-        let statuses = [fields.int("exit_status", in: lowest...255), fields.int("status", in: 1...255)]
+        let lowest = node.pair("fails") == nil ? 0 : 1
+        let statuses = [
+            fields.take("exit_status").flatMap { fields.int(of: $0, "exit_status", least: lowest) },
+            fields.int("status"),
+        ]
         let status = statuses.compactMap { $0 }.first.map { Int($0) }
         let says = [fields.text("stderr"), fields.text("says")].compactMap { $0 }.first ?? ""
         let kinds: [(String, Scenario.CommandOverride.Kind)] = [
@@ -84,6 +87,6 @@ extension ScenarioReader {
         guard value.scalar?.text != "always" else {
             return (kind, nil)
         }
-        return fields.int(of: value, key, in: Self.repetitions).map { (kind, Int($0)) }
+        return fields.int(of: value, key).map { (kind, Int($0)) }
     }
 }

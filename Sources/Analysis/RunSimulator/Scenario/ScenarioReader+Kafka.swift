@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import Monitoring
 import RunVocabulary
 import RunbookSource
@@ -8,7 +9,6 @@ import RunbookYAML
 
 /// KRaft controllers, scripts, node conditions and guard rails.
 extension ScenarioReader {
-    private static let controllerLimit: Int64 = 99
 
     /// `controllers: 3` adds dedicated controllers.
     ///
@@ -19,7 +19,7 @@ extension ScenarioReader {
                 cluster.brokers[index].isController = true
             }
         } else if case .int = node.scalar?.resolved {
-            let count = fields.int(of: node, "controllers", in: 0...Self.controllerLimit) ?? 0
+            let count = fields.int(of: node, "controllers") ?? 0
             cluster.hosts += (0..<count).map { index in
                 var host = Scenario.Host(name: NodeName("controller\(index + 1)"), roles: [ControllerQuorum.role])
                 host.service = "kafka_controller"
@@ -54,7 +54,7 @@ extension ScenarioReader {
     }
 
     /// `while: disk_full`, or a list of conditions that must all hold.
-    func conditions(_ fields: inout ScenarioFields) -> [Scenario.NodeCondition] {
+    func conditions(_ fields: ScenarioFields) -> [Scenario.NodeCondition] {
         let nodes = fields.take("while").map { $0.sequence ?? [$0] } ?? []
         return nodes.compactMap { self.word($0, for: "while", fields) }
     }
@@ -77,11 +77,11 @@ extension ScenarioReader {
 
     func guardRails(_ node: YAMLNode) -> Scenario.GuardRailSettings {
         var settings = Scenario.GuardRailSettings()
-        guard var fields = ScenarioFields(node, what: "'guard_rails'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'guard_rails'", keys: .guardRails, self.mistakes) else {
             return settings
         }
-        settings.limits.perRun = fields.int("per_run", in: 1...100_000).map { Int($0) }
-        settings.limits.perDomain = fields.int("per_failure_domain", in: 1...100_000).map { Int($0) }
+        settings.limits.perRun = fields.int("per_run").map { Int($0) }
+        settings.limits.perDomain = fields.int("per_failure_domain").map { Int($0) }
         settings.freezeAt = fields.duration("freeze_at")
         fields.finish()
         return settings

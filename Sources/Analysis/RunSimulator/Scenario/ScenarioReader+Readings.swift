@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -8,15 +9,13 @@ import RunbookYAML
 
 /// What certificates, queries and attributes are in a scenario.
 extension ScenarioReader {
-    /// A thousand years, as many before as behind.
-    private static let days: ClosedRange<Int64> = -365_000...365_000
     private static let dayLength: Int64 = 86_400_000
 
     /// The days are counted from the beginning of the scenario.
-    func certificateFacts(_ fields: inout ScenarioFields) -> [String: Fact] {
-        let days = fields.int("days_left", in: Self.days) ?? 90
+    func certificateFacts(_ fields: ScenarioFields) -> [String: Fact] {
+        let days = fields.int("days_left") ?? 0
         return [
-            "trusted": .bool(fields.bool("trusted") ?? true),
+            "trusted": .bool(fields.flag("trusted")),
             "days_left": .int(days),
             "not_after": .moment(Instant(milliseconds: days * Self.dayLength)),
             "names": .strings(fields.texts("names")?.map(\.text) ?? []),
@@ -24,7 +23,7 @@ extension ScenarioReader {
     }
 
     /// A query without a value gives no series.
-    func queryFacts(_ fields: inout ScenarioFields) -> [String: Fact] {
+    func queryFacts(_ fields: ScenarioFields) -> [String: Fact] {
         var samples = fields.elements("values").compactMap(self.sample)
         if let value = fields.number("value", self.mistakes) {
             samples.append(Fact.Sample(labels: [:], value: value))
@@ -35,7 +34,7 @@ extension ScenarioReader {
     }
 
     private func sample(_ node: YAMLNode) -> Fact.Sample? {
-        guard var fields = ScenarioFields(node, what: "an entry of 'values'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "an entry of 'values'", keys: .sample, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }
@@ -49,18 +48,16 @@ extension ScenarioReader {
         return Fact.Sample(labels: labels, value: value)
     }
 
-    private static let pods: ClosedRange<Int64> = 0...10_000
-
     /// Without pods nobody can say whether they are ready.
-    func podFacts(_ fields: inout ScenarioFields) -> [String: Fact] {
-        let pods = fields.int("pods", in: Self.pods) ?? 1
-        let ready = min(pods, fields.int("ready_pods", in: Self.pods) ?? pods)
-        let phase = fields.text("phase") ?? "Running"
+    func podFacts(_ fields: ScenarioFields) -> [String: Fact] {
+        let pods = fields.int("pods") ?? 0
+        let ready = min(pods, fields.int("ready_pods") ?? pods)
+        let phase = fields.text("phase") ?? fields.table.defaultValue(of: "phase")
         var facts: [String: Fact] = [
             "pods": .int(pods), "ready_pods": .int(ready),
             "not_ready": .strings(fields.texts("not_ready")?.map(\.text) ?? []),
             "reason": .string(fields.text("reason") ?? ""),
-            "restarts": .int(fields.int("restarts", in: Self.counts) ?? 0),
+            "restarts": .int(fields.int("restarts") ?? 0),
         ]
         facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
         facts["phase"] = pods > 0 ? .string(phase) : nil
@@ -68,7 +65,7 @@ extension ScenarioReader {
     }
 
     /// A number is known as a text, too; a text is no number.
-    func attributeFacts(_ fields: inout ScenarioFields) -> [String: Fact] {
+    func attributeFacts(_ fields: ScenarioFields) -> [String: Fact] {
         let text = fields.text("text")
         let value = fields.number("value", self.mistakes)
         var facts: [String: Fact] = [:]
@@ -79,7 +76,7 @@ extension ScenarioReader {
 }
 
 extension ScenarioFields {
-    fileprivate mutating func number(_ key: String, _ mistakes: ScenarioErrors) -> Double? {
+    fileprivate func number(_ key: String, _ mistakes: ScenarioErrors) -> Double? {
         guard let node = self.take(key) else {
             return nil
         }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -8,18 +9,16 @@ import RunbookYAML
 
 /// `watch:`, with the words of the configuration's.
 extension ScenarioReader {
-    private static let pauses = Milliseconds.zero...Milliseconds.minutes(30 * 24 * 60)
-    private static let waits = Milliseconds.seconds(1)...Milliseconds.minutes(30 * 24 * 60)
 
     func watch(_ node: YAMLNode) -> Scenario.Watch? {
         var watch = Scenario.Watch()
-        guard var fields = ScenarioFields(node, what: "'watch'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'watch'", keys: .simulatedWatch, self.mistakes) else {
             return nil
         }
-        watch.cooldown = self.length("cooldown", &fields, Self.pauses) ?? watch.cooldown
-        watch.concurrentRuns = fields.int("concurrent_runs", in: 1...100).map { Int($0) } ?? watch.concurrentRuns
-        watch.panicThreshold = fields.int("panic_threshold", in: 0...100).map { Int($0) } ?? watch.panicThreshold
-        watch.afterwards = self.length("afterwards", &fields, Self.pauses) ?? watch.afterwards
+        watch.cooldown = fields.limitedDuration("cooldown") ?? watch.cooldown
+        watch.concurrentRuns = fields.int("concurrent_runs").map { Int($0) } ?? watch.concurrentRuns
+        watch.panicThreshold = fields.int("panic_threshold").map { Int($0) } ?? watch.panicThreshold
+        watch.afterwards = fields.limitedDuration("afterwards") ?? watch.afterwards
         if let ask = fields.take("ask") {
             self.ask(ask, &watch)
         }
@@ -29,7 +28,7 @@ extension ScenarioReader {
     }
 
     private func sentAlert(_ node: YAMLNode) -> Scenario.SentAlert? {
-        guard var fields = ScenarioFields(node, what: "an entry of 'alerts'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "an entry of 'alerts'", keys: .sentAlert, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }
@@ -52,7 +51,7 @@ extension ScenarioReader {
     }
 
     private func ask(_ node: YAMLNode, _ watch: inout Scenario.Watch) {
-        guard var fields = ScenarioFields(node, what: "'ask'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'ask'", keys: .simulatedAsk, self.mistakes) else {
             return
         }
         watch.askFrom = (fields.texts("from") ?? []).compactMap { text, span in
@@ -63,22 +62,8 @@ extension ScenarioReader {
             }
             return approver
         }
-        watch.askFor = self.length("timeout", &fields, Self.waits) ?? watch.askFor
+        watch.askFor = fields.limitedDuration("timeout") ?? watch.askFor
         fields.finish()
     }
 
-    private func length(
-        _ key: String,
-        _ fields: inout ScenarioFields,
-        _ range: ClosedRange<Milliseconds>
-    ) -> Milliseconds? {
-        guard let node = fields.take(key), let length = fields.duration(of: node, key) else {
-            return nil
-        }
-        guard range.contains(length) else {
-            self.mistakes.report(.scenarioOutOfRange(key, length, range, at: node.span))
-            return nil
-        }
-        return length
-    }
 }

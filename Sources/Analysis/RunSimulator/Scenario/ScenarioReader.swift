@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import KeyTables
 import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
@@ -8,34 +9,30 @@ package import RunbookYAML
 /// Reads a scenario from YAML, and finds everything that is wrong with it in one pass.
 package struct ScenarioReader {
     /// Above any cluster that is worth rehearsing, and small enough for each round of the monitors.
-    private static let nodeLimit: Int64 = 1_000
-
-    /// How often monitors may look, and how long a rehearsal may take.
-    private static let paces = Milliseconds.seconds(1)...Milliseconds.minutes(24 * 60)
-    private static let limits = Milliseconds.seconds(1)...Milliseconds.minutes(30 * 24 * 60)
+    static let nodeLimit = 1_000
 
     /// What holds the scenario: a file of its own, or something that says more besides.
-    package struct Form: Hashable, Sendable {
+    package struct Form: Sendable {
         /// As messages call it.
         package var what: String
         /// The key of its name.
         package var nameKey: String
-        /// Keys that somebody else reads.
-        package var otherKeys: [String]
+        /// The accepted keys, including those that the caller reads.
+        package var keys: KeyTable
         /// What to do when the name is missing.
         package var help: String
 
-        package init(what: String, nameKey: String, otherKeys: [String], help: String) {
+        package init(what: String, nameKey: String, keys: KeyTable, help: String) {
             self.what = what
             self.nameKey = nameKey
-            self.otherKeys = otherKeys
+            self.keys = keys
             self.help = help
         }
 
         package static let file = Form(
             what: "the scenario",
             nameKey: "scenario",
-            otherKeys: [],
+            keys: .scenario,
             help: "a scenario begins with 'scenario: NAME'"
         )
     }
@@ -59,13 +56,10 @@ package struct ScenarioReader {
     }
 
     private func scenario(_ root: YAMLNode) -> Scenario? {
-        guard var fields = ScenarioFields(root, what: self.form.what, self.mistakes) else {
+        guard let fields = ScenarioFields(root, what: self.form.what, keys: self.form.keys, self.mistakes) else {
             return nil
         }
         defer { fields.finish() }
-        for key in self.form.otherKeys {
-            _ = fields.take(key)
-        }
         let name = fields.require(self.form.nameKey, because: self.form.help)
         var scenario = Scenario(
             name: name.flatMap { fields.text(of: $0, self.form.nameKey) } ?? "",
@@ -93,47 +87,30 @@ package struct ScenarioReader {
                 Scenario.Parameter(name: pair.key.text, text: $0, span: pair.key.span)
             }
         }
-        scenario.until =
-            fields.take("until").flatMap { self.length($0, "until", fields, Self.limits) } ?? scenario.until
+        scenario.until = fields.limitedDuration("until") ?? scenario.until
         if !self.mistakes.diagnostics.hasErrors {
             self.checkWorld(scenario, root)
         }
         return scenario
     }
 
-    private func length(
-        _ node: YAMLNode,
-        _ key: String,
-        _ fields: ScenarioFields,
-        _ range: ClosedRange<Milliseconds>
-    ) -> Milliseconds? {
-        guard let length = fields.duration(of: node, key) else {
-            return nil
-        }
-        guard range.contains(length) else {
-            self.mistakes.report(.scenarioOutOfRange(key, length, range, at: node.span))
-            return nil
-        }
-        return length
-    }
-
     // MARK: Cluster
 
     private func cluster(_ node: YAMLNode) -> Scenario.Cluster {
         var cluster = Scenario.Cluster()
-        guard var fields = ScenarioFields(node, what: "'cluster'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'cluster'", keys: .simulatedCluster, self.mistakes) else {
             return cluster
         }
         cluster.name = fields.text("name") ?? cluster.name
         cluster.id = fields.text("id") ?? cluster.id
-        cluster.znodes = fields.int("znodes", in: 5...10_000_000).map { Int($0) } ?? cluster.znodes
-        cluster.partitions = fields.int("partitions", in: 0...100_000).map { Int($0) } ?? cluster.partitions
+        cluster.znodes = fields.int("znodes").map { Int($0) } ?? cluster.znodes
+        cluster.partitions = fields.int("partitions").map { Int($0) } ?? cluster.partitions
         cluster.minInSyncReplicas =
-            fields.int("min_insync_replicas", in: 1...3).map { Int($0) } ?? cluster.minInSyncReplicas
+            fields.int("min_insync_replicas").map { Int($0) } ?? cluster.minInSyncReplicas
         var attributes: AttributesByNode = [:]
-        cluster.members = self.nodes("zookeeper", prefix: "zk", &fields) { self.member($0, $1, &attributes) }
-        cluster.brokers = self.nodes("brokers", prefix: "kafka", &fields) { self.broker($0, $1, &attributes) }
-        cluster.hosts = fields.named("nodes").prefix(Int(Self.nodeLimit)).compactMap { self.host($0, &attributes) }
+        cluster.members = self.nodes("zookeeper", prefix: "zk", fields) { self.member($0, $1, &attributes) }
+        cluster.brokers = self.nodes("brokers", prefix: "kafka", fields) { self.broker($0, $1, &attributes) }
+        cluster.hosts = fields.named("nodes").prefix(Self.nodeLimit).compactMap { self.host($0, &attributes) }
         cluster.attributes = attributes
         if let controllers = fields.take("controllers") {
             self.addControllers(controllers, fields, to: &cluster)
@@ -157,16 +134,16 @@ package struct ScenarioReader {
     private func nodes<Server>(
         _ key: String,
         prefix: String,
-        _ fields: inout ScenarioFields,
+        _ fields: ScenarioFields,
         _ read: (NodeName, YAMLNode?) -> Server?
     ) -> [Server] {
         guard let node = fields.take(key) else {
             return []
         }
         if let pairs = node.mapping {
-            return pairs.prefix(Int(Self.nodeLimit)).compactMap { read(NodeName($0.key.text), $0.value) }
+            return pairs.prefix(Self.nodeLimit).compactMap { read(NodeName($0.key.text), $0.value) }
         }
-        guard let count = fields.int(of: node, key, in: 0...Self.nodeLimit), count > 0 else {
+        guard let count = fields.int(of: node, key), count > 0 else {
             return []
         }
         return (1...count).compactMap { read(NodeName("\(prefix)\($0)"), nil) }
@@ -175,14 +152,14 @@ package struct ScenarioReader {
     private typealias AttributesByNode = [NodeName: Scenario.NodeAttributes]
 
     /// Reads `labels` and `ports`; returns `nil` if the node has neither.
-    private func attributes(_ fields: inout ScenarioFields) -> Scenario.NodeAttributes? {
+    private func attributes(_ fields: ScenarioFields) -> Scenario.NodeAttributes? {
         var attributes = Scenario.NodeAttributes()
         for pair in fields.named("labels") {
             attributes.labels[pair.key.text] = fields.text(of: pair.value, pair.key.text)
         }
         var ports: [String: Int] = [:]
         for pair in fields.named("ports") {
-            ports[pair.key.text] = fields.int(of: pair.value, pair.key.text, in: 1...65_535).map { Int($0) }
+            ports[pair.key.text] = fields.int(of: pair.value, "ports", name: pair.key.text).map { Int($0) }
         }
         attributes.ports = ports.isEmpty ? nil : ports
         return attributes == Scenario.NodeAttributes() ? nil : attributes
@@ -193,16 +170,16 @@ package struct ScenarioReader {
         guard let node else {
             return member
         }
-        guard var fields = ScenarioFields(node, what: "member '\(name)'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "member '\(name)'", keys: .simulatedMember, self.mistakes) else {
             return nil
         }
         member.process = fields.word("state") ?? member.process
         member.holding = fields.word("data") ?? member.holding
-        member.epoch = fields.int("epoch", in: 1...0x7FFF_FFFF) ?? member.epoch
-        member.zxid = fields.int("zxid", in: 0...Int64.max)
-        member.isVoter = !(fields.bool("observer") ?? false)
+        member.epoch = fields.int("epoch") ?? member.epoch
+        member.zxid = fields.int("zxid")
+        member.isVoter = !(fields.flag("observer"))
         member.datacenter = fields.text("datacenter") ?? ""
-        attributes[name] = self.attributes(&fields)
+        attributes[name] = self.attributes(fields)
         fields.finish()
         return member
     }
@@ -212,19 +189,26 @@ package struct ScenarioReader {
         guard let node else {
             return broker
         }
-        guard var fields = ScenarioFields(node, what: "broker '\(name)'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "broker '\(name)'", keys: .simulatedBroker, self.mistakes) else {
             return nil
         }
         broker.process = fields.word("state") ?? broker.process
-        broker.isController = fields.bool("controller") ?? false
+        broker.isController = fields.flag("controller")
         broker.datacenter = fields.text("datacenter") ?? ""
-        attributes[name] = self.attributes(&fields)
+        attributes[name] = self.attributes(fields)
         fields.finish()
         return broker
     }
 
     private func host(_ pair: YAMLPair, _ attributes: inout AttributesByNode) -> Scenario.Host? {
-        guard var fields = ScenarioFields(pair.value, what: "node '\(pair.key.text)'", self.mistakes) else {
+        guard
+            let fields = ScenarioFields(
+                pair.value,
+                what: "node '\(pair.key.text)'",
+                keys: .simulatedHost,
+                self.mistakes
+            )
+        else {
             return nil
         }
         defer { fields.finish() }
@@ -234,7 +218,7 @@ package struct ScenarioReader {
         host.service = fields.text("service")
         host.process = fields.word("state") ?? host.process
         host.datacenter = fields.text("datacenter") ?? ""
-        attributes[host.name] = self.attributes(&fields)
+        attributes[host.name] = self.attributes(fields)
         return host
     }
 
@@ -251,7 +235,7 @@ package struct ScenarioReader {
     // MARK: What happens
 
     private func faults(_ node: YAMLNode, _ cluster: Scenario.Cluster) -> [Scenario.Fault] {
-        guard var fields = ScenarioFields(node, what: "an entry of the timeline", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "an entry of the timeline", keys: .fault, self.mistakes) else {
             return []
         }
         defer { fields.finish() }
@@ -278,7 +262,7 @@ package struct ScenarioReader {
 
     private func durations(_ node: YAMLNode) -> Scenario.Durations {
         var durations = Scenario.Durations()
-        guard var fields = ScenarioFields(node, what: "'durations'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'durations'", keys: .simulatedDurations, self.mistakes) else {
             return durations
         }
         durations.startMember = fields.length("start_member") ?? durations.startMember
@@ -300,7 +284,8 @@ package struct ScenarioReader {
     }
 
     private func person(_ pair: YAMLPair) -> Scenario.Person? {
-        guard var fields = ScenarioFields(pair.value, what: "person '\(pair.key.text)'", self.mistakes) else {
+        guard let fields = ScenarioFields(pair.value, what: "person '\(pair.key.text)'", keys: .approver, self.mistakes)
+        else {
             return nil
         }
         defer { fields.finish() }
@@ -315,13 +300,13 @@ package struct ScenarioReader {
 
     private func monitors(_ node: YAMLNode) -> Scenario.Monitors {
         var monitors = Scenario.Monitors()
-        guard var fields = ScenarioFields(node, what: "'monitors'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'monitors'", keys: .simulatedMonitors, self.mistakes) else {
             return monitors
         }
-        monitors.every = fields.take("every").flatMap { self.length($0, "every", fields, Self.paces) } ?? monitors.every
+        monitors.every = fields.limitedDuration("every") ?? monitors.every
         monitors.timeout = fields.duration("timeout") ?? min(monitors.timeout, monitors.every)
-        monitors.downAfter = fields.int("down_after", in: 1...100).map { Int($0) } ?? monitors.downAfter
-        monitors.upAfter = fields.int("up_after", in: 1...100).map { Int($0) } ?? monitors.upAfter
+        monitors.downAfter = fields.int("down_after").map { Int($0) } ?? monitors.downAfter
+        monitors.upAfter = fields.int("up_after").map { Int($0) } ?? monitors.upAfter
         fields.finish()
         return monitors
     }
@@ -337,7 +322,7 @@ package struct ScenarioReader {
             }
             return .onTrigger
         }
-        guard var fields = ScenarioFields(node, what: "'start'", self.mistakes) else {
+        guard let fields = ScenarioFields(node, what: "'start'", keys: .start, self.mistakes) else {
             return nil
         }
         let moment = fields.require("at").flatMap { fields.duration(of: $0, "at") }

@@ -3,10 +3,12 @@
 
 import ArgumentParser
 import Glibc
+import KeyTables
 import LanguageServer
 import RunSimulator
 import RunVocabulary
 import RunbookEditor
+import RunbookLanguage
 import RunbookSource
 import RunbookTesting
 import RunbookYAML
@@ -27,7 +29,7 @@ struct LSP: ParsableCommand {
         var server = LanguageServer(
             LanguageServer.Configuration(
                 version: Selfheal.version,
-                languages: try Self.languages(),
+                languages: Self.languages(),
                 page: { verb in
                     SharedFiles.read("docs/language/\(verb).md").map { String(decoding: $0, as: UTF8.self) }
                 },
@@ -63,12 +65,12 @@ struct LSP: ParsableCommand {
         throw ExitCode.answerIsNo
     }
 
-    private static func languages() throws -> EditorLanguages {
+    private static func languages() -> EditorLanguages {
         EditorLanguages(
-            runbook: try self.grammar("runbook"),
+            runbook: RunbookGrammar(.runbook),
             others: [
                 .configuration: EditorLanguages.Other(
-                    grammar: try self.grammar("selfheal"),
+                    grammar: RunbookGrammar(.configuration),
                     features: .configuration,
                     check: { document in
                         // What is wrong in another of its files is shown when that is opened.
@@ -82,7 +84,7 @@ struct LSP: ParsableCommand {
                     }
                 ),
                 .scenario: EditorLanguages.Other(
-                    grammar: try self.grammar("scenario"),
+                    grammar: RunbookGrammar(.scenario),
                     features: .runbook,
                     check: { document in
                         let mistakes = document.root.map { ScenarioReader.read($0).diagnostics } ?? []
@@ -91,7 +93,7 @@ struct LSP: ParsableCommand {
                 ),
                 // Whether the runbook has what its tests name is for `selfheal check`, which may read files.
                 .tests: EditorLanguages.Other(
-                    grammar: try self.grammar("test"),
+                    grammar: RunbookGrammar(.test),
                     features: .runbook,
                     check: { document in
                         let mistakes = document.root.map { TestFileReader.read($0).diagnostics } ?? []
@@ -100,18 +102,6 @@ struct LSP: ParsableCommand {
                 ),
             ]
         )
-    }
-
-    private static func grammar(_ name: String) throws -> RunbookGrammar {
-        guard let schema = SharedFiles.read("schemas/\(name).schema.json"), let grammar = RunbookGrammar(schema: schema)
-        else {
-            Terminal.say(
-                "schemas/\(name).schema.json was not found next to the program; set SELFHEAL_SHARE to the "
-                    + "directory that contains 'schemas'"
-            )
-            throw ExitCode.weFailed
-        }
-        return grammar
     }
 
     private static func read(into buffer: inout [UInt8]) -> Int? {

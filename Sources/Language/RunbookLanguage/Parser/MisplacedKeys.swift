@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunbookSource
 import RunbookYAML
 
@@ -28,8 +29,8 @@ struct MisplacedKeys {
 
     /// Takes out of what was found what is about a key that is only misplaced.
     ///
-    /// `known` has the keys that each mapping was asked for, by its place.
-    init?(_ others: inout [Diagnostic], in root: YAMLNode, known: [SourceSpan: Set<String>]) {
+    /// `known` has the key table of each mapping, by its place.
+    init?(_ others: inout [Diagnostic], in root: YAMLNode, known: [SourceSpan: KeyTable]) {
         let strange = Set(others.lazy.filter { $0.code.number == 102 }.map(\.span))
         guard !strange.isEmpty else {
             return nil
@@ -48,7 +49,7 @@ struct MisplacedKeys {
         others.removeAll { $0.code.number == 102 && self.moves[$0.span] != nil }
     }
 
-    private mutating func find(_ strange: Set<SourceSpan>, in node: YAMLNode, _ known: [SourceSpan: Set<String>]) {
+    private mutating func find(_ strange: Set<SourceSpan>, in node: YAMLNode, _ known: [SourceSpan: KeyTable]) {
         switch node.kind {
         case .scalar: break
         case .sequence(let elements):
@@ -68,7 +69,7 @@ struct MisplacedKeys {
                     self.moves[pair.key.span] = .into(home.key.text)
                 }
                 let refused = StepKeys.withoutEffect(beside: pair.key.text)
-                let verbs = RunbookParser.verbs.words
+                let verbs = RunbookParser.verbs
                 for inner in pair.value.mapping ?? []
                 where strange.contains(inner.key.span) && lacks(inner.key.text, node)
                     && (pair.key.text == "for_each" || !refused.contains(inner.key.text))

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -12,28 +13,21 @@ extension RunbookParser {
 
     func assumptions(_ node: YAMLNode) -> AssumptionsSyntax? {
         let help = "write assume: { faults: 1, lies: 1, crashes: 1 }"
-        guard var reader = MappingReader(node, what: "'assume'", sink: self.sink, help: help) else {
+        guard let reader = MappingReader(node, what: "'assume'", keys: .assume, sink: self.sink, help: help) else {
             return nil
         }
         var syntax = AssumptionsSyntax()
-        syntax.faults = reader.int("faults", in: 0...9)
-        syntax.lies = reader.int("lies", in: 0...9)
-        syntax.crashes = reader.int("crashes", in: 0...9)
-        syntax.cancels = reader.int("cancels", in: 0...9)
+        syntax.faults = reader.int("faults")
+        syntax.lies = reader.int("lies")
+        syntax.crashes = reader.int("crashes")
+        syntax.cancels = reader.int("cancels")
         if let node = reader.take("approvals") {
             syntax.approvals = self.words(node, "approvals", "at least one value", reader)
         }
         for (selection, node) in reader.named("nodes", "a mapping of selections to numbers") ?? [] {
-            guard case .int(let number) = node.scalar?.resolved, let count = Int(exactly: number) else {
-                let what = "the number of '\(selection.value)'"
-                self.sink.report(.wrongShape(what, needed: "a whole number", found: node, help: nil))
-                continue
+            if let count = reader.int(node, selection.value, in: reader.table.range(of: "nodes")) {
+                syntax.nodes.append((selection, count))
             }
-            guard (1...16).contains(count) else {
-                self.sink.report(.outOfRange(selection.value, count, 1...16, at: node.span))
-                continue
-            }
-            syntax.nodes.append((selection, Spanned(count, at: node.span)))
         }
         for (selection, node) in reader.named("begin", "a mapping of selections to initial states") ?? [] {
             let states: [Spanned<NodeInitialState>]? = self.words(node, selection.value, "a list of states", reader)

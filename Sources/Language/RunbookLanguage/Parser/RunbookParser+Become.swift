@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunbookSource
 import RunbookYAML
 
@@ -22,7 +23,7 @@ extension RunbookParser {
                 Spanned(text.value == "none" ? .none : .user(text.value, receipts: nil), at: text.span)
             }
         }
-        guard var reader = MappingReader(node, what: "'become'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'become'", keys: .become, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }

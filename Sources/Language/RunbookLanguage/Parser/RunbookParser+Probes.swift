@@ -1,23 +1,22 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunbookSource
 import RunbookYAML
 
 /// What is looked at, and how.
 extension RunbookParser {
-    static let probes: KeyChoice = [
-        "tcp", "http", "tls", "zookeeper", "kafka", "jmx", "prometheus", "kubernetes", "dns", "ssh",
-    ]
+    static let probes = KeyTable.probeKinds.names
 
     func requiredProbe(_ reader: inout MappingReader) -> ProbeKindSyntax? {
         guard let (pair, second) = reader.choice(of: Self.probes) else {
             let stray = Self.strayKeys(&reader)
-            if stray != nil || !reader.hasMisspelling(of: Self.probes.words) {
+            if stray != nil || !reader.hasMisspelling(of: Self.probes) {
                 self.sink.report(
                     .noProbe(
                         in: reader.what,
-                        probes: Self.probes.words,
+                        probes: Self.probes,
                         keys: stray?.meant,
                         at: stray?.span ?? reader.span
                     )
@@ -28,7 +27,8 @@ extension RunbookParser {
         if let second {
             self.sink.report(.severalProbes(in: reader.what, at: second.key.span, first: pair.key.span))
         }
-        guard var body = MappingReader(pair.value, kind: "", name: pair.key.text, sink: self.sink) else {
+        let table = KeyTable.probeKinds.section(pair.key.text)
+        guard var body = MappingReader(pair.value, kind: "", name: pair.key.text, keys: table, sink: self.sink) else {
             return nil
         }
         defer { body.finish() }
@@ -84,7 +84,7 @@ extension RunbookParser {
         else {
             return nil
         }
-        let pairs = reader.pairs(of: keys)
+        let pairs = reader.claim(keys)
         let values = pairs.map { "\($0.key.text): \($0.value.scalar?.text ?? "…")" }
         return pairs.first.map { ("\(probe): { \(values.joined(separator: ", ")) }", $0.key.span) }
     }

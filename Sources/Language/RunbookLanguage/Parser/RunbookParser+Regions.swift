@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -63,7 +64,7 @@ extension RunbookParser {
     func undo(_ node: YAMLNode, of name: Spanned<String>?) -> StepSyntax? {
         let what = name.map { "the undo of '\($0.value)'" } ?? "'undo'"
         let help = "give the reverse action: 'undo: { run: { service: kafka, do: start } }'"
-        guard var reader = MappingReader(node, what: what, sink: self.sink, help: help) else {
+        guard var reader = MappingReader(node, what: what, keys: .undo, sink: self.sink, help: help) else {
             return nil
         }
         let verb = self.verb(&reader, among: Self.undoingVerbs)
@@ -85,11 +86,11 @@ extension RunbookParser {
         guard case .mapping = node.kind else {
             return FailureSyntax(undoes: false, steps: self.steps(node, of: "'on_failure'", under: "on_failure"))
         }
-        guard var reader = MappingReader(node, what: "'on_failure'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'on_failure'", keys: .onFailure, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
-        let undoes = reader.bool("undo")?.value ?? false
+        let undoes = reader.flag("undo")
         let steps = reader.take("steps").map { self.steps($0, of: "'on_failure'", under: "steps") }
         if !undoes, steps == nil {
             _ = reader.require("steps", because: "list the steps to run when the run fails")

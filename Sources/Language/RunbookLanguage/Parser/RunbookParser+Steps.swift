@@ -2,20 +2,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
 extension RunbookParser {
     /// The verbs of the language, in the order the documentation has them.
-    static let verbs: KeyChoice = [
-        "probe", "wait", "run", "request", "approve", "notify", "choose", "parallel", "for_each", "call", "set",
-        "pause",
-        "finish",
-    ]
+    static let verbs = KeyTable.verbs.map(\.name)
 
     /// The verbs that can undo a step.
-    static let undoingVerbs: KeyChoice = ["run", "request", "call"]
+    static let undoingVerbs = KeyTable.undoVerbs.map(\.name)
 
     func steps(_ node: YAMLNode, of what: String, under key: String) -> [StepSyntax] {
         guard case .sequence(let elements) = node.kind else {
@@ -39,7 +36,8 @@ extension RunbookParser {
 
     private func step(_ node: YAMLNode) -> StepSyntax? {
         let help = "begin each step with '- id: NAME'"
-        guard var reader = MappingReader(node, what: "a step", sink: self.sink, help: help) else {
+        let table: KeyTable = node["for_each"] == nil ? .singleStep : .step
+        guard var reader = MappingReader(node, what: "a step", keys: table, sink: self.sink, help: help) else {
             return nil
         }
         let name = reader.requiredText("id", because: "give the step a name: 'id: look'")
@@ -59,7 +57,7 @@ extension RunbookParser {
             verb = Spanned(.approve(approve), at: given.span)
         }
         var own = StepSyntax.OwnKeys()
-        own.maxVisits = reader.int("max_visits", in: 1...1_000)
+        own.maxVisits = reader.int("max_visits")
         own.next = reader.text("next")
         own.isTimeoutMisspelt = verb != nil && !keys.hasTimeout && reader.hasMisspelling(of: ["timeout"])
         own.routes = self.routes(&reader)
@@ -131,7 +129,7 @@ extension RunbookParser {
 
     private func retry(_ node: YAMLNode) -> RetrySyntax? {
         var help: String { "write retry: { attempts: \(node.scalar?.text ?? "3") }" }
-        guard var reader = MappingReader(node, what: "'retry'", sink: self.sink, help: help) else {
+        guard var reader = MappingReader(node, what: "'retry'", keys: .retry, sink: self.sink, help: help) else {
             return nil
         }
         defer { reader.finish() }
@@ -144,17 +142,17 @@ extension RunbookParser {
         }
         return RetrySyntax(
             span: node.span,
-            attempts: reader.int("attempts", in: 1...100),
+            attempts: reader.int("attempts"),
             within: within,
             backoff: reader.text("backoff"),
             initial: reader.duration("initial"),
             max: reader.duration("max"),
-            jitter: reader.bool("jitter")?.value ?? false
+            jitter: reader.flag("jitter")
         )
     }
 
     private func verify(_ node: YAMLNode) -> VerifySyntax? {
-        guard var reader = MappingReader(node, what: "'verify'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'verify'", keys: .verify, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }

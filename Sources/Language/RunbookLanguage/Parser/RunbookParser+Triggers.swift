@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CronCalendar
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -17,7 +18,7 @@ extension RunbookParser {
 
     /// A condition that we look at ourselves, a time, or an alert or a webhook that is sent to us.
     func trigger(_ node: YAMLNode, _ syntax: inout RunbookSyntax) {
-        guard var reader = MappingReader(node, what: "a trigger", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "a trigger", keys: .trigger, sink: self.sink) else {
             return
         }
         defer { reader.finish() }
@@ -75,7 +76,8 @@ extension RunbookParser {
     /// What calls off a trigger of the kind `trigger`.
     private func callOff(_ node: YAMLNode, of trigger: String?) -> InhibitorSyntax? {
         let example = "write unless: { alert: KafkaBrokerUp, within: 5m }"
-        guard var reader = MappingReader(node, what: "'unless'", sink: self.sink, help: example) else {
+        guard var reader = MappingReader(node, what: "'unless'", keys: .inhibitRule, sink: self.sink, help: example)
+        else {
             return nil
         }
         defer { reader.finish() }

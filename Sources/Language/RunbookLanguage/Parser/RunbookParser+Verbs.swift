@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -9,16 +10,16 @@ import RunbookYAML
 /// What a step does, and the keys that belong to that.
 extension RunbookParser {
     /// Nothing when no verb is there, which is reported; an invalid one when its body is wrong.
-    func verb(_ reader: inout MappingReader, among verbs: KeyChoice) -> Spanned<VerbSyntax>? {
+    func verb(_ reader: inout MappingReader, among verbs: [String]) -> Spanned<VerbSyntax>? {
         guard let (pair, second) = reader.choice(of: verbs) else {
-            let strange = reader.unknownKeys.filter { !Self.commonKeys.contains($0) }
-            let misspelt = strange.first { DidYouMean.suggestion(for: $0, among: verbs.words) != nil }
+            let strange = reader.unknownKeys
+            let misspelt = strange.first { DidYouMean.suggestion(for: $0, among: verbs) != nil }
             let place = (misspelt ?? strange.first).flatMap { reader.keySpan($0) } ?? reader.span
             self.sink.report(
                 .noVerb(
                     in: reader.what,
                     keys: [misspelt ?? strange.first].compactMap { $0 },
-                    verbs: verbs.words,
+                    verbs: verbs,
                     at: place
                 )
             )
@@ -32,17 +33,8 @@ extension RunbookParser {
             // Whether the other keys fit cannot be said of two steps in one.
             return Spanned(.invalid, at: pair.key.span)
         }
-        if word == "for_each" {
-            _ = reader.take("steps")
-        }
         return Spanned(self.verb(word, pair.value, &reader) ?? .invalid, at: pair.key.span)
     }
-
-    /// The keys of a step that are no verbs.
-    private static let commonKeys = [
-        "title", "when", "require", "timeout", "deadline", "retry", "verify", "undo", "max_visits", "next", "if_failed",
-        "if_timed_out", "if_refused", "if_in_doubt",
-    ]
 
     /// For who writes a verb in one word.
     private static let examples = [
@@ -71,11 +63,20 @@ extension RunbookParser {
         }
         if body.scalar?.isNull ?? false {
             // They are known now, and so no mistakes of their own.
-            let beside = step.pairs(of: step.unknownKeys.filter { !Self.commonKeys.contains($0) })
+            let beside = step.claim(step.unknownKeys)
             let keys = beside.map { "'\($0.key.text)'" }.joined(separator: ", ")
             help = beside.isEmpty ? nil : "indent its keys: \(keys)"
         }
-        guard var reader = MappingReader(body, kind: "", name: word, sink: self.sink, help: help ?? Self.examples[word])
+        let table = step.table.section(word)
+        guard
+            var reader = MappingReader(
+                body,
+                kind: "",
+                name: word,
+                keys: table,
+                sink: self.sink,
+                help: help ?? Self.examples[word]
+            )
         else {
             return nil
         }
@@ -145,7 +146,7 @@ extension RunbookParser {
                 because: "add the condition to wait for: until: \"result.serving\""
             ),
             every: reader.interval("every"),
-            consecutive: reader.int("consecutive", in: 1...1_000)
+            consecutive: reader.int("consecutive")
         )
     }
 
@@ -186,10 +187,10 @@ extension RunbookParser {
         return run
     }
 
-    private static let commands: KeyChoice = ["service", "command", "script"]
+    private static let commands = ["service", "command", "script"]
 
     private func batch(_ node: YAMLNode) -> BatchSyntax? {
-        guard var reader = MappingReader(node, what: "'batch'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'batch'", keys: .batch, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
@@ -210,7 +211,7 @@ extension RunbookParser {
             message: self.requiredTemplate("message", &reader, because: "add the question for the approvers"),
             from: from,
             fromSpan: isComplete ? reader.take("from")?.span : nil,
-            needed: reader.int("needed", in: 1...100),
+            needed: reader.int("needed"),
             timeout: reader.interval("timeout"),
             onTimeout: reader.text("on_timeout"),
             channels: reader.texts("channels") ?? [],
@@ -228,7 +229,8 @@ extension RunbookParser {
             return nil
         }
         for element in elements {
-            guard var reader = MappingReader(element, what: "a branch of 'choose'", sink: self.sink) else {
+            guard var reader = MappingReader(element, what: "a branch of 'choose'", keys: .branch, sink: self.sink)
+            else {
                 choose.isIncomplete = true
                 continue
             }
@@ -238,9 +240,11 @@ extension RunbookParser {
                     choose.otherwise = next
                     continue
                 }
+                reader.table = reader.table.filter { $0 == "otherwise" }
                 choose.otherwise = self.onlyAnswer(pair, before: choose.otherwise, reader)
                 choose.isIncomplete = choose.isIncomplete || choose.otherwise == nil
             } else if let pair = reader.pair("if_unknown") {
+                reader.table = reader.table.filter { $0 == "if_unknown" }
                 choose.ifUnknown = self.onlyAnswer(pair, before: choose.ifUnknown, reader)
             } else if reader.hasMisspelling(of: ["otherwise", "if_unknown"]) {
                 choose.isIncomplete = true
@@ -280,13 +284,14 @@ extension RunbookParser {
             serial: reader.count("serial", least: 1),
             pause: pause,
             computedPause: computedPause,
-            stopAfterFailures: reader.int("stop_after_failures", in: 1...100_000),
+            stopAfterFailures: reader.int("stop_after_failures"),
             steps: steps.map { self.steps($0, of: "the loop", under: "steps") } ?? []
         )
     }
 
     private func set(_ body: YAMLNode) -> [SetSyntax]? {
-        guard case .mapping(let pairs) = body.kind, let reader = MappingReader(body, what: "'set'", sink: self.sink)
+        guard case .mapping(let pairs) = body.kind,
+            let reader = MappingReader(body, what: "'set'", keys: .userDefined, sink: self.sink)
         else {
             self.sink.report(.wrongShape("'set'", needed: "a mapping of names to expressions", found: body, help: nil))
             return nil

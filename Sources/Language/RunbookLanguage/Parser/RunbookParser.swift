@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
@@ -38,22 +39,18 @@ package struct RunbookParser {
 
     private static let readings = 3
 
-    /// What was read, what is wrong, and, where a mapping has a strange key or lacks one, which keys each was asked for.
+    /// Returns the syntax, the diagnostics, and the key table of each mapping.
     private static func parseAsWritten(
         _ root: YAMLNode
-    ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic], known: [SourceSpan: Set<String>]) {
-        let sink = DiagnosticSink(memory: ExpressionCache(), remembersKeys: false)
+    ) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic], known: [SourceSpan: KeyTable]) {
+        let sink = DiagnosticSink(memory: ExpressionCache())
         let syntax = RunbookParser(sink: sink).runbook(root)
-        guard sink.lacksKeys else {
-            return (syntax, sink.diagnostics, [:])
-        }
-        let thorough = DiagnosticSink(memory: sink.memory)
-        return (RunbookParser(sink: thorough).runbook(root), thorough.diagnostics, thorough.keys)
+        return (syntax, sink.diagnostics, sink.tables)
     }
 
     private func runbook(_ root: YAMLNode) -> RunbookSyntax? {
         let help = "a runbook begins with 'runbook: NAME' and has 'steps:'"
-        guard var reader = MappingReader(root, what: "the runbook", sink: self.sink, help: help) else {
+        guard var reader = MappingReader(root, what: "the runbook", keys: .runbook, sink: self.sink, help: help) else {
             return nil
         }
         let name = reader.requiredText("runbook", because: help)
@@ -73,7 +70,7 @@ package struct RunbookParser {
             self.trigger(element, &syntax)
         }
         syntax.autonomy = reader.text("autonomy")
-        syntax.isForMassFailure = reader.bool("mass_failure")?.value ?? false
+        syntax.isForMassFailure = reader.flag("mass_failure")
         syntax.fresh = reader.duration("fresh")
         syntax.deadline = reader.interval("deadline")
         syntax.locks = reader.elements("locks", "a list of locks")?.compactMap(self.lock) ?? []
@@ -91,7 +88,7 @@ package struct RunbookParser {
     // MARK: Parameters, settings, selections, triggers, locks
 
     private func parameter(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
-        self.value("parameter", name, node, "{ type: string }", ParameterSyntax.Kind.allCases) { reader in
+        self.value(.parameter, name, node, "{ type: string }", ParameterSyntax.Kind.allCases) { reader in
             reader.plainText("default")
         }
     }
@@ -99,7 +96,7 @@ package struct RunbookParser {
     /// A setting always has a value, since the configuration need not speak of it; and it is in the plan for all to see, so it is no secret.
     private func setting(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
         let kinds = ParameterSyntax.Kind.allCases.filter { $0 != .secret }
-        let setting = self.value("setting", name, node, "{ type: duration, default: 2m }", kinds) { reader in
+        let setting = self.value(.setting, name, node, "{ type: duration, default: 2m }", kinds) { reader in
             reader.requiredText("default", because: "the default applies if the configuration does not set it")
         }
         if let kind = setting.kind, kind.value == .secret {
@@ -109,17 +106,20 @@ package struct RunbookParser {
     }
 
     private func value(
-        _ what: String,
+        _ table: KeyTable,
         _ name: Spanned<String>,
         _ node: YAMLNode,
         _ example: String,
         _ kinds: [ParameterSyntax.Kind],
         _ readDefault: (inout MappingReader) -> Spanned<String>?
     ) -> ParameterSyntax {
+        let what = table.name
         self.checkName(name, what: what)
         var value = ParameterSyntax(name: name, values: [])
         let help = "write \(name.value): \(example)"
-        guard var reader = MappingReader(node, what: "\(what) '\(name.value)'", sink: self.sink, help: help) else {
+        guard
+            var reader = MappingReader(node, what: "\(what) '\(name.value)'", keys: table, sink: self.sink, help: help)
+        else {
             return value
         }
         let words = kinds.map(\.rawValue).joined(separator: ", ")
@@ -134,7 +134,15 @@ package struct RunbookParser {
     private func selection(name: Spanned<String>, node: YAMLNode) -> SelectionSyntax {
         self.checkName(name, what: "selection")
         let help = "write \(name.value): { role: NAME }"
-        guard var reader = MappingReader(node, what: "selection '\(name.value)'", sink: self.sink, help: help) else {
+        guard
+            var reader = MappingReader(
+                node,
+                what: "selection '\(name.value)'",
+                keys: .selection,
+                sink: self.sink,
+                help: help
+            )
+        else {
             return SelectionSyntax(name: name, isIncomplete: true)
         }
         let before = self.sink.diagnostics.count
@@ -156,7 +164,7 @@ package struct RunbookParser {
             }
             return reader.plain(reader.text(node, "locks"), "locks").map { LockSyntax(name: $0, wait: nil) }
         }
-        guard var reader = MappingReader(node, what: "a lock", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "a lock", keys: .lock, sink: self.sink) else {
             return nil
         }
         let name = reader.plain(reader.requiredText("name"), "name")
@@ -168,10 +176,10 @@ package struct RunbookParser {
     // MARK: Properties
 
     private func property(_ node: YAMLNode) -> PropertySyntax? {
-        guard var reader = MappingReader(node, what: "a property", sink: self.sink) else {
+        guard let reader = MappingReader(node, what: "a property", keys: .property, sink: self.sink) else {
             return nil
         }
-        let kinds = ["never", "before", "at_most", "every_path", "after_in_doubt", "possible"]
+        let kinds = reader.table.names
         let found = reader.pairs(of: kinds)
         guard let pair = found.first else {
             self.sink.report(.noProperty(reader.unknownKeys, kinds, at: node.span))
@@ -182,16 +190,18 @@ package struct RunbookParser {
             self.sink.report(.severalProperties(at: found[1].key.span, first: pair.key.span))
         }
         let (kind, body) = (pair.key.text, pair.value)
-        guard var inner = MappingReader(body, what: "'\(kind)'", sink: self.sink) else {
+        guard var inner = MappingReader(body, what: "'\(kind)'", keys: reader.table.section(kind), sink: self.sink)
+        else {
             return nil
         }
         defer { inner.finish() }
         switch kind {
         case "never":
             if let together = inner.texts("together") {
+                inner.table = inner.table.filter { $0 == "together" }
                 return .neverTogether(steps: together, at: pair.key.span)
             }
-            let isAboutTruth = inner.bool("truth")?.value ?? false
+            let isAboutTruth = inner.flag("truth")
             let (step, unless) = (inner.requiredText("step"), inner.requiredExpression("unless"))
             guard let step, let unless else {
                 return nil
@@ -204,7 +214,7 @@ package struct RunbookParser {
             }
             return .before(first: first, then: then)
         case "at_most":
-            let count = inner.require("down_by_us").flatMap { _ in inner.int("down_by_us", in: 0...100_000) }
+            let count = inner.require("down_by_us").flatMap { _ in inner.int("down_by_us") }
             let selection = inner.requiredText("of")
             guard let count, let selection else {
                 return nil
@@ -212,10 +222,12 @@ package struct RunbookParser {
             return .atMost(downByUs: count, of: selection)
         case "every_path":
             if inner.take("ends_within") != nil {
+                inner.table = inner.table.filter { $0 == "ends_within" }
                 return inner.duration("ends_within").map { .everyPathEndsWithin($0) }
             }
             let unless: Spanned<RunOutcome>? = inner.word("unless")
             if let step = inner.text("passes") {
+                inner.table = inner.table.filter { $0 != "notifies" }
                 return .everyPathPasses(step: step, unless: unless)
             }
             let channel = inner.requiredText("notifies", because: "or 'ends_within: 90m'")

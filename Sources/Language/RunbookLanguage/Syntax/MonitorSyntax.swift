@@ -15,7 +15,7 @@ package struct MonitorSyntax: Sendable {
 
     /// Takes the probe and `healthy` from a mapping, whose other keys are somebody else's.
     package init(_ reader: inout MappingReader) {
-        let words = RunbookParser.probes.words
+        let words = RunbookParser.probes
         self.method = reader.pairs(of: words).first.map { Spanned($0.key.text, at: $0.key.span) }
         self.healthy = reader.expression("healthy")
         self.probe = RunbookParser(sink: reader.sink).requiredProbe(&reader)

@@ -410,21 +410,6 @@ extension Diagnostic {
 
     // MARK: Keys
 
-    package static func sameMeaning(
-        _ key: String,
-        _ other: String,
-        at span: SourceSpan,
-        first: SourceSpan
-    ) -> Self {
-        self.error(
-            522,
-            "'\(key)' and '\(other)' are two names for the same setting",
-            at: span,
-            notes: [Note(message: "'\(other)' is here", span: first)],
-            help: "keep one of them"
-        )
-    }
-
     static func error(
         _ number: UInt16,
         _ message: String,

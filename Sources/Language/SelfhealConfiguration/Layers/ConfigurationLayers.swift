@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunbookSource
 import RunbookYAML
 
@@ -92,7 +93,14 @@ struct ConfigurationLayers {
 
     /// A file with what lies below it; its overlays are put aside.
     private mutating func flatten(_ root: YAMLNode, chain: [String]) -> YAMLNode {
-        guard var reader = MappingReader(root, what: "the configuration", sink: self.sink) else {
+        guard
+            var reader = MappingReader(
+                root,
+                what: "the configuration",
+                keys: SelfhealConfiguration.keys,
+                sink: self.sink
+            )
+        else {
             return root
         }
         var tree = YAMLNode(kind: .mapping([]), span: root.span)
@@ -130,7 +138,7 @@ struct ConfigurationLayers {
 
     /// The node, if it is a mapping, or a diagnostic.
     private func mapping(_ node: YAMLNode, _ what: String) -> YAMLNode? {
-        MappingReader(node, what: what, sink: self.sink).map { _ in node }
+        MappingReader(node, what: what, keys: .userDefined, sink: self.sink).map { _ in node }
     }
 
     /// What goes above the rest and may not bring in more by itself.

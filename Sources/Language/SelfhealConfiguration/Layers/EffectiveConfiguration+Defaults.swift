@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -8,48 +9,28 @@ import RunVocabulary
 /// What nobody wrote, and is so nevertheless.
 extension EffectiveConfiguration {
     mutating func addDefaults(of configuration: SelfhealConfiguration) {
-        let watch = configuration.watch
-        let seconds = { (length: Milliseconds) in JSON.string(length.description) }
-        let number = { (value: Int) in JSON.int(Int64(value)) }
-        let defaults: [(path: [String], value: JSON)] = [
-            (["cluster", "name"], .string(configuration.inventory.clusterName)),
-            (["monitoring", "interval"], seconds(watch.every)), (["monitoring", "timeout"], seconds(watch.timeout)),
-            (["monitoring", "down_after"], number(watch.downAfter)),
-            (["monitoring", "up_after"], number(watch.upAfter)),
-            (["watch", "ask", "timeout"], seconds(watch.askFor)), (["watch", "cooldown"], seconds(watch.cooldown)),
-            (["watch", "alert_expiry"], seconds(watch.alertExpiry)),
-            (["watch", "concurrent_runs"], number(watch.concurrentRuns)),
-            (["watch", "panic_threshold"], number(watch.panicThreshold)),
-            (["watch", "limit", "runs"], number(watch.limit)),
-            (["watch", "limit", "within"], seconds(watch.limitWindow)),
-            (["watch", "brake", "ask_after"], number(watch.startsBeforeAsking)),
-            (["watch", "brake", "refuse_after"], number(watch.startsBeforeRefusing)),
-            (["watch", "brake", "failures"], number(watch.failuresBeforeHolding)),
-            (["watch", "brake", "within"], seconds(watch.brakeWindow)),
-            (["watch", "flap", "changes"], number(watch.flapChanges)),
-            (["watch", "flap", "within"], seconds(watch.flapWindow)),
-            (["logging", "level"], .string(configuration.logging.level.rawValue)),
-            (["store", "folder"], .string(configuration.storeFolder)),
-            (["security", "requester_may_approve"], .bool(configuration.requesterMayApprove)),
-            (["security", "speak_for_others"], .bool(configuration.allowsSpeakingForOthers)),
-        ]
-        for (path, value) in defaults {
-            self.root.add(.scalar(value, .default), at: path[...])
-        }
+        self.root.add(.scalar(.string(configuration.inventory.clusterName), .default), at: ["cluster", "name"])
+        self.addDefaults(SelfhealConfiguration.keys.values(of: configuration), at: [])
         self.addConsequences(of: configuration)
-        let lists = [
-            ("zookeeper_nodes", 2_181, "client"), ("kafka_brokers", 9_092, "broker"),
-            ("kraft_controllers", 9_093, "controller"),
-        ]
-        for (list, port, portName) in lists {
-            self.root.changeElements(at: ["cluster", list]) { node in
-                if node["ports"]?[portName] == nil {
-                    node.add(.scalar(number(port), .default), at: ["port"])
+        for list in NodeList.all {
+            self.root.changeElements(at: ["cluster", list.key]) { node in
+                if let port = list.defaultPort, node["ports"]?[list.portName] == nil {
+                    node.add(.scalar(port.settingJSON, .default), at: ["port"])
                 }
-                if portName == "client" {
-                    node.add(.scalar(.bool(true), .default), at: ["voter"])
+                if list.role == NodeList.zookeeper {
+                    node.add(.scalar(KeyTable.node.defaultValue(of: "voter"), .default), at: ["voter"])
                 }
             }
+        }
+    }
+
+    private mutating func addDefaults(_ values: JSON, at path: [String]) {
+        guard let members = values.members else {
+            let list = values.arrayValue.map { Value.list($0.map { .scalar($0, .default) }) }
+            return self.root.add(list ?? .scalar(values, .default), at: path[...])
+        }
+        for member in members {
+            self.addDefaults(member.value, at: path + [member.name])
         }
     }
 

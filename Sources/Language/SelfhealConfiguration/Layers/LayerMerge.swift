@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunbookSource
 import RunbookYAML
 
@@ -25,13 +26,10 @@ struct LayerMerge {
         ["cluster", "zookeeper_nodes"], ["people"],
     ]
 
-    /// Keys that say the same thing.
-    private static let synonyms = [
-        ["interval", "interval_seconds"], ["timeout", "timeout_seconds"], ["down_after", "health_check_retries"],
-        ["name", "node_id"], ["id", "cluster_id"], ["from", "from_email"], ["to", "to_emails"],
-        ["user", "username"], ["url", "webhook_url"], ["signing_key", "secret"], ["host_key", "host_keys"],
-        ["monitors", "methods"],
-    ]
+    /// Groups of keys that give the same setting: the aliases, and the keys with another unit.
+    private static let synonyms: [[String]] =
+        [["interval", "interval_seconds"], ["timeout", "timeout_seconds"], ["down_after", "health_check_retries"]]
+        + FileFormat.configuration.tables.flatMap { $0.table.aliases.map { [$0.key] + $0.value } }
 
     /// The other names of a key.
     static func others(of key: String) -> [String] {

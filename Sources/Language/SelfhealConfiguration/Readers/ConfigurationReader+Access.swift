@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunbookSource
 import RunbookYAML
@@ -23,14 +24,14 @@ struct DefaultAccess {
 
 extension ConfigurationReader {
     func defaultAccess(_ node: YAMLNode) -> DefaultAccess? {
-        guard var reader = MappingReader(node, what: "'ssh'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'ssh'", keys: .ssh, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         var access = DefaultAccess(
             isGiven: true,
             user: self.user(&reader),
-            port: reader.port("port")?.value,
+            port: reader.int("port")?.value,
             identityFile: reader.text("identity_file").map { self.folders.resolve($0) },
             proof: self.proof(&reader),
             knownHosts: self.knownHosts(&reader),
@@ -38,7 +39,9 @@ extension ConfigurationReader {
             become: self.become(&reader)
         )
         for (role, node) in reader.named("roles", "a mapping of roles to SSH settings") ?? [] {
-            guard var inner = MappingReader(node, what: "role '\(role.value)'", sink: self.sink) else { continue }
+            guard var inner = MappingReader(node, what: "role '\(role.value)'", keys: .roleSSH, sink: self.sink) else {
+                continue
+            }
             access.becomeByRole[role.value] = self.become(&inner)
             inner.finish()
         }
@@ -67,15 +70,15 @@ extension ConfigurationReader {
             }
             return nil
         }
-        guard var reader = MappingReader(own, what: "'ssh' of '\(name)'", sink: self.sink) else {
+        guard var reader = MappingReader(own, what: "'ssh' of '\(name)'", keys: .nodeSSH, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         let address = reader.text("address").flatMap(self.host)?.value ?? host
-        let port = reader.port("port")?.value ?? defaults.port ?? 22
+        let port = reader.int("port")?.value ?? defaults.port ?? reader.table.defaultValue(of: "port")
         let user = self.user(&reader) ?? defaults.user
         let identity = reader.text("identity_file").map { self.folders.resolve($0) } ?? defaults.identityFile
-        let keys = reader.texts("host_key", or: "host_keys")
+        let keys = reader.texts("host_key")
         let proof = self.proof(&reader, defaults.proof)
         let knownHosts = self.knownHosts(&reader) ?? defaults.knownHosts
         let jump = reader.texts("jump") ?? defaults.jump
@@ -88,7 +91,7 @@ extension ConfigurationReader {
         if identity == nil, !proof.wantsAgent {
             _ = reader.require("identity_file", because: help)
         }
-        if knownHosts == nil, keys == nil || keys?.isEmpty == true, reader.take("host_key") == nil {
+        if knownHosts == nil, keys == nil || keys?.isEmpty == true, reader.keySpan("host_key") == nil {
             self.sink.report(.noHostKey(name, at: reader.span))
         }
         guard let user, identity != nil || proof.agent != nil else {
@@ -142,7 +145,7 @@ extension ConfigurationReader {
         }
         let help = "write 'systemctl', or a command for each of \(Self.verbs.joined(separator: ", "))"
         let what = "service '\(name.value)'"
-        guard var reader = MappingReader(node, what: what, sink: self.sink, help: help) else {
+        guard var reader = MappingReader(node, what: what, keys: .service, sink: self.sink, help: help) else {
             return nil
         }
         defer { reader.finish() }

@@ -1,12 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
 extension ConfigurationReader {
-    private enum KindWord: String, CaseIterable {
+    fileprivate enum KindWord: String, CaseIterable {
         case smtp
         case webhook
         case slack
@@ -15,7 +16,7 @@ extension ConfigurationReader {
     }
 
     func channels(_ node: YAMLNode) -> [Channel] {
-        guard var reader = MappingReader(node, what: "'notifications'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'notifications'", keys: .notifications, sink: self.sink) else {
             return []
         }
         defer { reader.finish() }
@@ -25,7 +26,7 @@ extension ConfigurationReader {
         if let pair = reader.pair("smtp") {
             if channels.contains(where: { $0.name == "smtp" }) {
                 self.sink.report(.duplicateChannel("smtp", at: pair.key.span))
-            } else if var mail = MappingReader(pair.value, what: "'smtp'", sink: self.sink) {
+            } else if var mail = MappingReader(pair.value, what: "'smtp'", keys: .mail, sink: self.sink) {
                 if let kind = self.mail(&mail) {
                     channels.append(Channel(name: "smtp", kind: kind))
                 }
@@ -37,7 +38,9 @@ extension ConfigurationReader {
 
     private func channel(name: Spanned<String>, node: YAMLNode) -> Channel? {
         let what = "channel '\(name.value)'"
-        guard self.name(name, "channel") != nil, var reader = MappingReader(node, what: what, sink: self.sink) else {
+        guard self.name(name, "channel") != nil,
+            var reader = MappingReader(node, what: what, keys: .channelKind, sink: self.sink)
+        else {
             return nil
         }
         let words = KindWord.allCases.map(\.rawValue).joined(separator: ", ")
@@ -48,6 +51,7 @@ extension ConfigurationReader {
             reader.finish(reportingUnknownKeys: false)
             return nil
         }
+        reader.table = word.value.keys
         let kind: Channel.Kind? =
             switch word.value {
             case .smtp: self.mail(&reader)
@@ -64,9 +68,7 @@ extension ConfigurationReader {
 
     private func mail(_ reader: inout MappingReader) -> Channel.Kind? {
         let server = self.mailServer(&reader)
-        let from = reader.requiredPair("from", or: ["from_email"]).flatMap {
-            reader.text($0.value, $0.key.text).flatMap(self.mailAddress)
-        }
+        let from = reader.requiredText("from").flatMap(self.mailAddress)
         let recipients = self.recipients(&reader)
         let encryption = reader.word("tls", Channel.Mail.Encryption.self)
         let credentials = self.credentials(&reader)
@@ -98,12 +100,12 @@ extension ConfigurationReader {
     }
 
     private func recipients(_ reader: inout MappingReader) -> [String] {
-        guard let pair = reader.requiredPair("to", or: ["to_emails"], because: "add the recipients' addresses") else {
+        guard let node = reader.require("to", because: "add the recipients' addresses") else {
             return []
         }
-        let texts = reader.texts(pair.key.text) ?? []
-        if case .sequence(let elements) = pair.value.kind, elements.isEmpty {
-            self.sink.report(.noRecipients(at: pair.value.span))
+        let texts = reader.texts("to") ?? []
+        if case .sequence(let elements) = node.kind, elements.isEmpty {
+            self.sink.report(.noRecipients(at: node.span))
         }
         return texts.compactMap(self.mailAddress)
     }
@@ -112,7 +114,7 @@ extension ConfigurationReader {
     private func mailServer(_ reader: inout MappingReader) -> MailServer? {
         let server = reader.text("server")
         let host = reader.text("host")
-        let port = reader.port("port")
+        let port = reader.int("port")
         if let server {
             if let host {
                 self.sink.report(.sameMeaning("host", "server", at: host.span, first: server.span))
@@ -147,7 +149,7 @@ extension ConfigurationReader {
     }
 
     private func credentials(_ reader: inout MappingReader) -> Channel.Credentials? {
-        let user = reader.text("user", or: "username")
+        let user = reader.text("user")
         let password = self.secret("password", &reader)
         switch (user, password) {
         case (let user?, let password?):
@@ -167,7 +169,7 @@ extension ConfigurationReader {
 
     private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> Channel.Webhook? {
         let url = self.webAddress(&reader, "url", isSecret: isSlack)
-        let key = isSlack ? nil : self.secret("signing_key", or: ["secret"], &reader)?.value
+        let key = isSlack ? nil : self.secret("signing_key", &reader)?.value
         let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, node in
             self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
                 Channel.Webhook.Header(name: name.value, value: $0.value)
@@ -209,7 +211,7 @@ extension ConfigurationReader {
 
     /// An address; what it was is never said, since for many receivers it is the only secret there is.
     private func webAddress(_ reader: inout MappingReader, _ key: String, isSecret: Bool) -> Secret<String>? {
-        guard let pair = reader.requiredPair(key, or: ["webhook_url"]),
+        guard reader.require(key) != nil, let pair = reader.pair(key),
             let address = self.secret(pair.value, pair.key.text, isSecret: isSecret, reader)
         else {
             return nil
@@ -230,12 +232,8 @@ extension ConfigurationReader {
 
     // MARK: Secrets
 
-    func secret(
-        _ key: String,
-        or others: [String] = [],
-        _ reader: inout MappingReader
-    ) -> Spanned<Secret<String>>? {
-        reader.pair(key, or: others).flatMap { self.secret($0.value, $0.key.text, isSecret: true, reader) }
+    func secret(_ key: String, _ reader: inout MappingReader) -> Spanned<Secret<String>>? {
+        reader.pair(key).flatMap { self.secret($0.value, $0.key.text, isSecret: true, reader) }
     }
 
     /// A text that is kept from everyone's eyes, and had better not stand in the file.
@@ -252,6 +250,95 @@ extension ConfigurationReader {
             self.sink.report(.secretInFile(key, at: text.span))
         }
         return Spanned(Secret(text.value), at: text.span)
+    }
+}
+
+/// The keys of `notifications`.
+extension KeyTable {
+    static let notifications = KeyTable(
+        "notifications",
+        [
+            Key("channels", .map(channel, keys: .identifier), "The channels, by the names that runbooks use."),
+            Key("smtp", .table(.mail), "A mail server, as a short form of a channel named 'smtp'."),
+        ] + UnsupportedKeys.entries(UnsupportedKeys.notifications)
+    )
+
+    private static let channel = ValueType(
+        .either(ConfigurationReader.KindWord.allCases.map(\.keys).map { keys in .table(keys) })
+    )
+
+    /// The keys of a channel whose kind is not known yet.
+    fileprivate static let channelKind = KeyTable("channel", [Key("kind", .text, "The kind of channel.")])
+
+    fileprivate static let mail = KeyTable(
+        "mail",
+        including: [.connection],
+        [
+            Key("server", .text, "The mail server, as smtp://HOST:587 or smtps://HOST:465."),
+            Key("host", .text, "The server's host, in place of 'server'."),
+            Key("port", .port, "The port that goes with 'host'. Port 465 uses TLS from the start."),
+            Key(
+                "tls",
+                .word(of: Channel.Mail.Encryption.self),
+                "The use of STARTTLS. Defaults to 'required', or to 'opportunistic' for a server on this machine."
+            ),
+            Key("from", .text, required: true, aliases: ["from_email"], "The sender."),
+            Key("to", .texts, required: true, aliases: ["to_emails"], "The recipients."),
+            Key("hello", .text, "The name sent with EHLO. Defaults to this machine's host name."),
+        ],
+        rules: [.atLeastOne(["server", "host"])]
+    )
+
+    fileprivate static let post = KeyTable(
+        "http_delivery",
+        including: [.connection],
+        [
+            Key("url", .text, aliases: ["webhook_url"], "The receiver's URL."),
+            Key("headers", .map(.text), "Further headers, such as Authorization."),
+        ],
+        rules: [.exactlyOne(of: ["url", "webhook_url"])]
+    )
+
+    private static let connection = KeyTable(
+        "channel_connection",
+        [
+            Key("user", .text, aliases: ["username"], "The user for SMTP or HTTP basic authentication."),
+            Key("password", .text, "That user's password, as ${NAME} or ${file:PATH}."),
+            .caFile,
+            Key(
+                "proxy",
+                .text,
+                "The URL of a proxy, or 'none'. By default mail uses none, and HTTP follows https_proxy, http_proxy and no_proxy."
+            ),
+        ]
+    )
+}
+
+extension ConfigurationReader.KindWord {
+    fileprivate var keys: KeyTable {
+        switch self {
+        case .smtp: self.table("Sends mail.", including: [.mail])
+        case .webhook:
+            self.table(
+                "Posts JSON to any receiver.",
+                including: [.post],
+                Key(
+                    "signing_key",
+                    .text,
+                    aliases: ["secret"],
+                    "A key that signs each message with HMAC-SHA256, as ${NAME} or ${file:PATH}."
+                )
+            )
+        case .slack: self.table("Posts to an incoming webhook of Slack.", including: [.post])
+        case .file:
+            self.table("Appends one JSON line per notification.", Key("path", .path, required: true, "The file."))
+        case .console: self.table("Prints to the engine's standard error.")
+        }
+    }
+
+    private func table(_ description: String, including included: [KeyTable] = [], _ keys: Key...) -> KeyTable {
+        let kind = Key("kind", .word([self.rawValue]), required: true, description)
+        return KeyTable("\(self.rawValue)_channel", including: included, [kind] + keys)
     }
 }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunbookSource
 import RunbookYAML
@@ -8,7 +9,7 @@ import RunbookYAML
 /// `endpoints:`: the credentials, headers, CA file and proxy of HTTP probes and requests.
 extension ConfigurationReader {
     /// Every probe and request searches the list.
-    private static let endpointLimit = 1_000
+    static let endpointLimit = 1_000
 
     /// `nil` if there are none, so that the stored inventory stays the same.
     func endpoints(_ root: inout MappingReader) -> [HTTPEndpoint]? {
@@ -34,7 +35,7 @@ extension ConfigurationReader {
     }
 
     private func endpoint(_ node: YAMLNode) -> HTTPEndpoint? {
-        guard var reader = MappingReader(node, what: "an endpoint", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "an endpoint", keys: .endpoint, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -10,12 +11,8 @@ extension ConfigurationReader {
     /// A shorter secret can be guessed.
     private static let leastSecretBytes = 16
 
-    func http(_ node: YAMLNode) -> HTTPSettings? {
-        guard var reader = MappingReader(node, what: "'http'", sink: self.sink) else {
-            return nil
-        }
-        defer { reader.finish() }
-        let listen = reader.requiredText("listen", because: "write listen: 127.0.0.1:9480")
+    func http(_ reader: inout MappingReader, _ stored: HTTPSettings) -> HTTPSettings? {
+        let listen = reader.text("listen")
         let alertmanager = reader.take("alertmanager")
         let key = alertmanager.flatMap { self.key($0, "'alertmanager'") }
         let webhooks = (reader.named("webhooks", "a mapping of names to their keys") ?? []).compactMap { name, node in
@@ -33,7 +30,10 @@ extension ConfigurationReader {
         if ([key] + webhooks.map(\.key)).contains(.open), !Self.isOnThisMachine(address) {
             self.sink.report(.openToEverybody(address, at: listen.span))
         }
-        return HTTPSettings(address: address, port: port, alertmanager: key, webhooks: webhooks)
+        var settings = stored
+        (settings.address, settings.port) = (address, port)
+        (settings.alertmanager, settings.webhooks) = (key, webhooks)
+        return settings
     }
 
     /// `system: { metrics: { port: … } }` is a port for `/metrics`, `/health` and `/ready` on all addresses, which takes no alerts.
@@ -44,26 +44,26 @@ extension ConfigurationReader {
                 if let format = metrics.text("format"), format.value != "prometheus" {
                     metrics.refuse(format, for: "format", known: ["prometheus"])
                 }
-                let port = metrics.port("port")?.value
-                guard metrics.bool("enabled")?.value ?? true else {
+                let port = metrics.int("port")?.value
+                guard metrics.flag("enabled") else {
                     return
                 }
                 if let own, let http, let port, port != http.port {
                     self.sink.report(.sameMeaning("metrics", "http", at: key.span, first: own))
                 }
-                http = http ?? HTTPSettings(address: "0.0.0.0", port: port ?? 8_080)
+                http = http ?? HTTPSettings(address: "0.0.0.0", port: port ?? metrics.table.defaultValue(of: "port"))
             }
         }
     }
 
     private func key(_ node: YAMLNode, _ what: String) -> HTTPSettings.Key? {
-        guard var reader = MappingReader(node, what: what, sink: self.sink) else {
+        guard var reader = MappingReader(node, what: what, keys: .httpKey, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         let token = self.secret("token", &reader)
         let signature = self.secret("signing_key", &reader)
-        let isOpen = reader.bool("open")?.value ?? false
+        let isOpen = reader.flag("open")
         // What is there and no text has been reported.
         let written = ["token", "signing_key"].count { reader.keySpan($0) != nil } + (isOpen ? 1 : 0)
         guard written == 1 else {

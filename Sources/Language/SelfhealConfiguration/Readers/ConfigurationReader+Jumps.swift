@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -22,11 +23,11 @@ extension ConfigurationReader {
 
     func jumpHost(_ name: Spanned<String>, _ node: YAMLNode, _ defaults: DefaultAccess) -> JumpHost? {
         guard self.name(name, "jump host") != nil, node.mapping != nil else {
-            _ = MappingReader(node, what: "jump host '\(name.value)'", sink: self.sink)
+            _ = MappingReader(node, what: "jump host '\(name.value)'", keys: .nodeSSH, sink: self.sink)
             return nil
         }
         guard let address = node.mapping?.first(where: { $0.key.text == "address" })?.value.scalar?.text else {
-            _ = MappingReader(node, what: "jump host '\(name.value)'", sink: self.sink).map { reader in
+            _ = MappingReader(node, what: "jump host '\(name.value)'", keys: .nodeSSH, sink: self.sink).map { reader in
                 var reader = reader
                 _ = reader.require("address", because: "add its address, such as address: bastion.example.com")
             }
@@ -104,7 +105,6 @@ extension ConfigurationReader {
         let passphrase = reader.text("passphrase").flatMap { self.secretSource($0, "a passphrase") }
         var proof = SSHCredentials(passphrase: passphrase ?? (hasOwnFile ? nil : defaults.passphrase))
         guard let pair = reader.pair("agent") else {
-            _ = reader.take("public_key")
             proof.agent = hasOwnFile ? nil : defaults.agent
             proof.wantsAgent = !hasOwnFile && defaults.wantsAgent
             return proof
@@ -153,19 +153,19 @@ extension ConfigurationReader {
         guard node.mapping != nil else {
             return reader.text(node, "become").flatMap { self.account($0) }.map { Become(user: $0.value) }
         }
-        guard var inner = MappingReader(node, what: "'become'", sink: self.sink) else {
+        guard var inner = MappingReader(node, what: "'become'", keys: .sshBecome, sink: self.sink) else {
             return nil
         }
         defer { inner.finish() }
         let user = inner.requiredText("user", because: "add the user that runs commands, such as user: kafka").flatMap {
             self.account($0)
         }
-        let method = inner.word("method", BecomeMethod.self)
+        let method: BecomeMethod = inner.word("method")?.value ?? inner.table.defaultValue(of: "method")
         let receipts = inner.text("receipts")
         if let receipts, !receipts.value.hasPrefix("/") {
             self.sink.report(.relativeFolder("receipts", receipts.value, at: receipts.span))
         }
-        return user.map { Become(user: $0.value, method: method?.value ?? .sudo, receipts: receipts?.value) }
+        return user.map { Become(user: $0.value, method: method, receipts: receipts?.value) }
     }
 }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -9,7 +10,7 @@ import RunbookYAML
 /// `kafka:`: what brokers want of who asks them.
 extension ConfigurationReader {
     func kafka(_ node: YAMLNode) -> KafkaAccess? {
-        guard var reader = MappingReader(node, what: "'kafka'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'kafka'", keys: .kafka, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
@@ -39,7 +40,7 @@ extension ConfigurationReader {
             }
             return word?.value == "true" ? KafkaAccess.Encryption() : nil
         }
-        guard var inner = MappingReader(node, what: "'tls'", sink: self.sink) else {
+        guard var inner = MappingReader(node, what: "'tls'", keys: .kafkaTLS, sink: self.sink) else {
             return nil
         }
         defer { inner.finish() }
@@ -57,7 +58,7 @@ extension ConfigurationReader {
     }
 
     private func login(_ node: YAMLNode) -> (access: KafkaAccess.Login, span: SourceSpan)? {
-        guard var reader = MappingReader(node, what: "'sasl'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'sasl'", keys: .kafkaSASL, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }

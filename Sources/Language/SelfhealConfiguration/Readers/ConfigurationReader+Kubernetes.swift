@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -9,7 +10,7 @@ import RunbookYAML
 /// `kubernetes:`: where pods are asked about, and as whom.
 extension ConfigurationReader {
     func kubernetes(_ node: YAMLNode) -> KubernetesAccess? {
-        guard var reader = MappingReader(node, what: "'kubernetes'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "'kubernetes'", keys: .kubernetes, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -23,20 +24,16 @@ extension ConfigurationReader {
         fileprivate var asker: Spanned<String>?
     }
 
-    /// In percent.
-    private static let usualLoad = 80
-    private static let numbers = 0...1_000_000_000
-
     func load(_ watch: inout MappingReader, _ words: inout LoadWords) {
         words.hasSource = watch.keySpan("load") != nil
         watch.section("load") { load, _ in
             words.url = load.requiredText("url", because: "add the address of a Prometheus server")?.value
             words.query = load.text("query")?.value
-            words.above = load.int("above", in: Self.numbers)
+            words.above = load.int("above")
             load.section("unless") { unless, _ in
                 let query = unless.requiredText("query", because: "add a PromQL query that returns one number")
                 _ = unless.require("above", because: "add the threshold")
-                if let above = unless.int("above", in: Self.numbers), let query {
+                if let above = unless.int("above"), let query {
                     words.unless = LoadRule.Reading(query: query.value, above: above.value)
                 }
             }
@@ -49,10 +46,10 @@ extension ConfigurationReader {
         _ words: inout LoadWords
     ) {
         monitoring.section("load_aware_thresholds") { thresholds, key in
-            words.cpu = thresholds.int("cpu_threshold", in: 1...100)?.value
-            words.memory = thresholds.int("memory_threshold", in: 1...100)?.value
+            words.cpu = thresholds.int("cpu_threshold")?.value
+            words.memory = thresholds.int("memory_threshold")?.value
             words.asker = words.cpu == nil && words.memory == nil ? nil : key
-            if let latency = thresholds.int("network_latency_ms", in: 0...60_000) {
+            if let latency = thresholds.int("network_latency_ms") {
                 settings.timeout = settings.timeout + Milliseconds(Int64(latency.value))
                 if settings.timeout >= settings.every {
                     self.sink.report(
@@ -71,9 +68,9 @@ extension ConfigurationReader {
                 &section,
                 because: "quorums and in-sync replicas are always protected"
             )
-            let threshold = section.int("load_threshold", in: 1...100)
-            let partitions = section.int("partition_threshold", in: Self.numbers)
-            guard section.bool("check_cluster_load")?.value ?? true else {
+            let threshold = section.int("load_threshold")
+            let partitions = section.int("partition_threshold")
+            guard section.flag("check_cluster_load") else {
                 return
             }
             if let threshold, let above = words.above {
@@ -103,8 +100,9 @@ extension ConfigurationReader {
         let ours = "instance=~\"(\(hosts.joined(separator: "|")))(:[0-9]+)?\""
         let cpu = "100 - 100 * avg by (instance) (rate(node_cpu_seconds_total{mode=\"idle\",\(ours)}[2m]))"
         let memory = "100 - 100 * node_memory_MemAvailable_bytes{\(ours)} / node_memory_MemTotal_bytes"
+        let usual: Int = KeyTable.load.defaultValue(of: "above")
         let loads = [
-            LoadRule.Reading(query: words.query ?? "avg(\(cpu))", above: words.above?.value ?? Self.usualLoad),
+            LoadRule.Reading(query: words.query ?? "avg(\(cpu))", above: words.above?.value ?? usual),
             words.cpu.map { LoadRule.Reading("the highest CPU usage of a host", query: "max(\(cpu))", above: $0) },
             words.memory.map {
                 LoadRule.Reading("the highest memory usage of a host", query: "max(\(memory))", above: $0)

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CronCalendar
+import KeyTables
 import Monitoring
 import RunVocabulary
 package import RunbookSource
@@ -35,12 +36,12 @@ extension ConfigurationReader {
     }
 
     private func window(_ node: YAMLNode) -> MaintenanceWindow? {
-        guard var reader = MappingReader(node, what: "a maintenance window", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "a maintenance window", keys: .window, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         let (from, to, cron) = (reader.text("from"), reader.text("to"), reader.take("cron"))
-        let lasts = self.span("lasts", least: .minutes(1), &reader)
+        let lasts = self.span("lasts", &reader)
         var timezone = reader.text("timezone")
         let runbooks = reader.texts("runbooks")
         self.windowNaming.names.runbooks += runbooks ?? []
@@ -59,7 +60,7 @@ extension ConfigurationReader {
         return times.map { times in
             MaintenanceWindow(
                 times: times,
-                timezone: timezone?.value ?? "UTC",
+                timezone: timezone?.value ?? reader.table.defaultValue(of: "timezone"),
                 runbooks: runbooks?.map(\.value),
                 because: because
             )

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import CELExpressions
+import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -11,7 +12,7 @@ import RunbookSource
 import RunbookYAML
 
 /// Ways to watch a node that need no more than the node says of itself.
-private enum MonitorWord: String, CaseIterable {
+enum MonitorWord: String, CaseIterable {
     /// The usual way: a ZooKeeper server is asked, anything else is connected to.
     case socket
     case zookeeper
@@ -49,11 +50,11 @@ final class OwnMonitors {
 extension ConfigurationReader {
     /// Nothing where nothing is said; an empty list says that nobody looks.
     func monitors(_ reader: inout MappingReader) -> [MonitorEntry]? {
-        guard let pair = reader.pair("monitors", or: ["methods"]) else {
+        guard let pair = reader.pair("monitors") else {
             return nil
         }
         guard let nodes = pair.value.sequence else {
-            _ = reader.elements(pair.key.text, "a list of monitors")
+            _ = reader.elements("monitors", "a list of monitors")
             return nil
         }
         return nodes.compactMap(self.monitor)
@@ -72,14 +73,14 @@ extension ConfigurationReader {
             }
             return MonitorEntry(way: .word(word), name: text)
         }
-        guard var reader = MappingReader(node, what: "a monitor", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "a monitor", keys: .monitor, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
         let name = reader.text("name").flatMap { self.name($0, "monitor") }
-        let every = self.span("interval", orSeconds: "interval_seconds", least: .seconds(1), &reader)
-        let timeout = self.span("timeout", orSeconds: "timeout_seconds", least: Milliseconds(100), &reader)
-        let isOptional = reader.bool("optional")?.value ?? false
+        let every = self.span("interval", orSeconds: "interval_seconds", &reader)
+        let timeout = self.span("timeout", orSeconds: "timeout_seconds", &reader)
+        let isOptional = reader.flag("optional")
         let roles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role") }
         let syntax = MonitorSyntax(&reader)
         let (checked, problems) = CheckedMonitor.check(syntax)

@@ -1,13 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
 /// A list of the cluster's nodes: what its members are, unless they say otherwise.
-private struct NodeList {
+struct NodeList {
     let key: String
     let role: String?
     /// What runbooks call the port under `port:`.
@@ -20,6 +21,13 @@ private struct NodeList {
         NodeList(key: "kraft_controllers", role: controller, portName: "controller", defaultPort: 9_093),
         NodeList(key: "nodes", role: nil, portName: "main", defaultPort: nil),
     ]
+
+    /// The help text of the list's key.
+    var description: String {
+        let nodes = self.role.map { "Nodes with the role '\($0)'" } ?? "Nodes with other roles"
+        let port = self.defaultPort.map { " and defaults to \($0)" } ?? ""
+        return "\(nodes). Their 'port' is named '\(self.portName)'\(port)."
+    }
 
     static let zookeeper = "zookeeper"
     static let broker = "kafka_broker"
@@ -37,11 +45,11 @@ private struct PlacedNode {
 extension ConfigurationReader {
     func cluster(_ node: YAMLNode, _ access: DefaultAccess) -> Inventory? {
         let help = "list the nodes under 'zookeeper_nodes:', 'kafka_brokers:', 'kraft_controllers:' or 'nodes:'"
-        guard var reader = MappingReader(node, what: "'cluster'", sink: self.sink, help: help) else {
+        guard var reader = MappingReader(node, what: "'cluster'", keys: .cluster, sink: self.sink, help: help) else {
             return nil
         }
         let name = reader.text("name").flatMap { self.name($0, "cluster") }
-        let id = reader.text("id", or: "cluster_id")
+        let id = reader.text("id")
         let chroot = self.zookeeperChroot(&reader)
         var placed: [PlacedNode] = []
         for list in NodeList.all {
@@ -61,7 +69,7 @@ extension ConfigurationReader {
         }
         self.checkThatNodesDiffer(placed)
         var inventory = Inventory(
-            clusterName: name?.value ?? "kafka",
+            clusterName: name?.value ?? reader.table.defaultValue(of: "name"),
             clusterID: id?.value ?? "",
             nodes: self.withJumps(placed.map(\.node), access),
             services: []
@@ -73,16 +81,14 @@ extension ConfigurationReader {
     // MARK: One node
 
     private func node(_ node: YAMLNode, of list: NodeList, _ access: DefaultAccess) -> PlacedNode? {
-        guard var reader = MappingReader(node, what: "a node of '\(list.key)'", sink: self.sink) else {
+        guard var reader = MappingReader(node, what: "a node of '\(list.key)'", keys: .node, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
-        let host = reader.requiredText("host", because: "add its address, such as host: kafka1.example.com").flatMap(
-            self.host
-        )
-        let name = reader.text("name", or: "node_id").flatMap { self.name($0, "node") }
+        let host = reader.requiredText("host", because: "add its address, such as host: kafka1.example.com").flatMap(self.host)
+        let name = reader.text("name").flatMap { self.name($0, "node") }
         let extraRoles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role")?.value }
-        let id = reader.int("id", in: 0...Int(Int32.max))
+        let id = reader.int("id")
         let text = name ?? host ?? Spanned("", at: node.span)
         var placed = PlacedNode(
             node: Node(name: NodeName(text.value), host: host?.value ?? "", roles: []),
@@ -93,7 +99,7 @@ extension ConfigurationReader {
         placed.node.id = id?.value
         placed.node.datacenter = reader.text("datacenter")?.value ?? ""
         placed.node.rack = reader.text("rack")?.value ?? ""
-        placed.node.isVoter = reader.bool("voter")?.value ?? true
+        placed.node.isVoter = reader.flag("voter")
         placed.node.dataFolder = self.remoteFolder("data_dir", &reader)
         placed.node.logFolder = self.remoteFolder("log_dir", &reader)
         placed.node.labels = self.labels(&reader)
@@ -153,12 +159,12 @@ extension ConfigurationReader {
 
     private func readPorts(_ reader: inout MappingReader, _ list: NodeList, of placed: inout PlacedNode) {
         var ports: [(name: String, port: Spanned<Int>)] = []
-        let main = reader.port("port")
-        let jmx = reader.port("jmx_port")
+        let main = reader.int("port")
+        let jmx = reader.int("jmx_port")
         main.map { ports.append((list.portName, $0)) }
         jmx.map { ports.append(("jmx", $0)) }
         // A broker with a controller's listener is a combined node.
-        if let controller = reader.port("controller_port") {
+        if let controller = reader.int("controller_port") {
             if let main, list.portName == "controller" {
                 self.sink.report(.sameMeaning("controller_port", "port", at: controller.span, first: main.span))
             }
@@ -188,12 +194,16 @@ extension ConfigurationReader {
     }
 
     private func namedPorts(_ reader: inout MappingReader) -> [(name: Spanned<String>, port: Spanned<Int>)] {
-        guard let node = reader.take("ports"), var ports = MappingReader(node, what: "'ports'", sink: self.sink) else {
+        guard let node = reader.take("ports"),
+            let ports = MappingReader(node, what: "'ports'", keys: .userDefined, sink: self.sink)
+        else {
             return []
         }
         return (node.mapping ?? []).compactMap { pair in
             let name = self.name(Spanned(pair.key.text, at: pair.key.span), "port")
-            return name.flatMap { name in ports.port(name.value).map { (name, $0) } }
+            return name.flatMap { name in
+                ports.int(pair.value, name.value, in: reader.table.range(of: "port")).map { (name, $0) }
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -19,13 +20,20 @@ extension ConfigurationReader {
     private static let vantageLimit = 5
 
     func highThroughput(_ node: YAMLNode) -> HighThroughput? {
-        guard var reader = MappingReader(node, what: "'high_throughput_mode'", sink: self.sink) else {
+        guard
+            var reader = MappingReader(
+                node,
+                what: "'high_throughput_mode'",
+                keys: KeyTable.monitoring.section("high_throughput_mode"),
+                sink: self.sink
+            )
+        else {
             return nil
         }
         defer { reader.finish() }
-        let isOn = reader.bool("enabled")?.value ?? false
-        let every = self.span("interval", orSeconds: "interval_seconds", least: .seconds(1), &reader)
-        let isPatient = reader.bool("adaptive_timeouts")?.value ?? false
+        let isOn = reader.flag("enabled")
+        let every = self.span("interval", orSeconds: "interval_seconds", &reader)
+        let isPatient = reader.flag("adaptive_timeouts")
         if let concurrent = reader.bool("concurrent_checks"), !concurrent.value {
             self.sink.report(.notActedUpon("concurrent_checks", at: concurrent.span))
         }

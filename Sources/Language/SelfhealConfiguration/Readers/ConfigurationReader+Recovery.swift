@@ -19,10 +19,10 @@ extension ConfigurationReader {
     func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadWords) {
         root.section("recovery") { recovery, _ in
             // These make our own limits no wider than they are.
-            if let attempts = recovery.int("max_attempts", in: 1...MonitorSettings.limitCeiling) {
+            if let attempts = recovery.int("max_attempts") {
                 site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
             }
-            if let delay = recovery.int("initial_delay_seconds", in: 0...86_400) {
+            if let delay = recovery.int("initial_delay_seconds") {
                 site.watch.leastCooldown = .seconds(Int64(delay.value))
             }
             for action in recovery.texts("actions") ?? [] {
@@ -37,8 +37,8 @@ extension ConfigurationReader {
     private func cascade(_ recovery: inout MappingReader, _ site: inout SelfhealConfiguration) {
         let runbook = "cascade_failure"
         recovery.section("cascade_failure_detection") { detection, key in
-            self.expect(runbook, isWatched: detection.bool("enabled")?.value ?? true, for: key, site)
-            let share = detection.int("threshold_percentage", in: 1...99).map { Spanned("\($0.value)", at: $0.span) }
+            self.expect(runbook, isWatched: detection.flag("enabled"), for: key, site)
+            let share = detection.int("threshold_percentage").map { Spanned("\($0.value)", at: $0.span) }
             self.give(share, to: "threshold_percentage", of: runbook, &site)
             if let strategy = detection.text("response_strategy"), strategy.value != "conservative" {
                 detection.refuse(strategy, for: "response_strategy", known: ["conservative"])
@@ -55,7 +55,7 @@ extension ConfigurationReader {
 
     private func quorumLoss(_ recovery: inout MappingReader, _ site: SelfhealConfiguration) {
         recovery.section("zookeeper") { section, key in
-            let isOn = section.bool("quorum_loss_detection")?.value ?? true
+            let isOn = section.flag("quorum_loss_detection")
             self.expect("zookeeper_quorum_loss", isWatched: isOn, for: key, site)
             if let procedures = section.texts("emergency_procedures"),
                 procedures.map(\.value) != Self.emergencyProcedures
@@ -132,6 +132,6 @@ extension ConfigurationReader {
 extension MappingReader {
     /// A number of seconds, as a duration is written.
     fileprivate mutating func seconds(_ key: String) -> Spanned<String>? {
-        self.int(key, in: 1...86_400).map { Spanned("\($0.value)s", at: $0.span) }
+        self.int(key).map { Spanned("\($0.value)s", at: $0.span) }
     }
 }

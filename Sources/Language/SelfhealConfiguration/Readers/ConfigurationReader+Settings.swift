@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
@@ -24,7 +25,15 @@ extension ConfigurationReader {
         let runbooks = root.named("defaults", "a mapping of runbooks to their parameters") ?? []
         return runbooks.flatMap { runbook, node -> [GivenDefault] in
             let help = "write \(runbook.value): { PARAMETER: VALUE }"
-            guard let reader = MappingReader(node, what: "'\(runbook.value)'", sink: self.sink, help: help) else {
+            guard
+                let reader = MappingReader(
+                    node,
+                    what: "'\(runbook.value)'",
+                    keys: .userDefined,
+                    sink: self.sink,
+                    help: help
+                )
+            else {
                 return []
             }
             return (node.mapping ?? []).compactMap { pair in
@@ -42,7 +51,7 @@ extension ConfigurationReader {
             let what = "cluster '\(pair.name.value)'"
             let help = "write \(pair.name.value): { id: THE_CLUSTERS_ID }"
             guard let key = self.name(pair.name, "cluster"),
-                var inner = MappingReader(pair.value, what: what, sink: self.sink, help: help)
+                let inner = MappingReader(pair.value, what: what, keys: .otherCluster, sink: self.sink, help: help)
             else {
                 return nil
             }
@@ -50,7 +59,7 @@ extension ConfigurationReader {
             return NamedCluster(
                 key: key.value,
                 name: inner.text("name").flatMap { self.name($0, "cluster") }?.value ?? key.value,
-                id: inner.text("id", or: "cluster_id")?.value ?? "",
+                id: inner.text("id")?.value ?? "",
                 datacenter: inner.text("datacenter")?.value ?? ""
             )
         }

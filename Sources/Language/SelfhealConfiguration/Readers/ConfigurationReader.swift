@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import KeyTables
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -23,12 +24,18 @@ struct ConfigurationReader {
     /// Nothing when it is no mapping at all; a cluster that could not be read has no nodes.
     func configuration(_ root: YAMLNode) -> SelfhealConfiguration? {
         let help = "a configuration needs 'cluster:' with the nodes"
-        guard var reader = MappingReader(root, what: "the configuration", sink: self.sink, help: help) else {
+        guard
+            var reader = MappingReader(
+                root,
+                what: "the configuration",
+                keys: SelfhealConfiguration.keys,
+                sink: self.sink,
+                help: help
+            )
+        else {
             return nil
         }
         self.skip(UnsupportedKeys.root, &reader)
-        // Their work was done when the files were put together.
-        _ = reader.pairs(of: ConfigurationLayers.keys)
         let environment = reader.text("environment")
         let access = reader.take("ssh").flatMap(self.defaultAccess) ?? DefaultAccess()
         let services = reader.named("services", "a mapping of services to commands")?.compactMap(self.service) ?? []
@@ -39,33 +46,30 @@ struct ConfigurationReader {
         cluster?.kubernetes = reader.take("kubernetes").flatMap(self.kubernetes)
         let endpoints = self.endpoints(&reader)
         cluster?.endpoints = endpoints
-        let settings = self.givenSettings(&reader)
         self.checkThatProductionHasBrokers(root, environment)
-        let people = self.people(&reader)
-        let channels = reader.take("notifications").map(self.channels) ?? []
-        let store = reader.take("store").map(self.store)
+
+        var site = SelfhealConfiguration()
+        site.storeFolder = self.folders.resolve(site.storeFolder)
+        site = reader.table.applying(self.storedKeys(&reader), to: site)
+        site.settings = self.givenSettings(&reader)
+        site.defaults = self.givenDefaults(&reader)
+        site.people = self.people(&reader)
+        site.channels = reader.take("notifications").map(self.channels) ?? []
         // A channel that is wrong is there all the same, and is complained about once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
-        let names = Set(channels.map(\.name) + written + self.channelsLeftOut).sorted()
+        let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
+        let reachable = Reachable(people: site.people, channels: names)
         var load = LoadWords()
-        var watch = self.watch(&reader, Reachable(people: people, channels: names), &load)
-        let vantage = self.checked(watch.vantage, cluster)
+        var monitoring: (monitors: [MonitorEntry]?, vantage: [Spanned<String>]) = (nil, [])
+        reader.section("monitoring") { section, _ in monitoring = self.monitoring(&section, &site.watch, &load) }
+        reader.section("watch") { section, _ in
+            site.watchedRunbooks = self.watch(&section, reachable, &site.watch, &load)
+        }
+        let vantage = self.checked(monitoring.vantage, cluster)
         cluster?.vantage = vantage
-        watch.settings.retention = reader.take("retention").map(self.retention) ?? Retention()
-        let nodes = cluster ?? Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
-        var site = SelfhealConfiguration(
-            inventory: self.withMonitors(nodes, watch.monitors, watch.settings),
-            people: people,
-            channels: channels,
-            storeFolder: store?.folder ?? self.folders.resolve(".selfheal"),
-            storeGroup: store?.group,
-            watch: watch.settings,
-            watchedRunbooks: watch.runbooks,
-            settings: settings,
-            defaults: self.givenDefaults(&reader),
-            logging: self.logging(&reader),
-            http: reader.take("http").flatMap(self.http)
-        )
+        site.inventory = self.withMonitors(cluster ?? site.inventory, monitoring.monitors, site.watch)
+        reader.section("logging") { section, _ in self.skip(["audit"], &section) }
+        reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site)
         self.metrics(&reader, &site.http)
         self.recovery(&reader, &site, &load)
@@ -115,42 +119,20 @@ struct ConfigurationReader {
         }
     }
 
-    private func store(_ node: YAMLNode) -> (folder: String?, group: String?) {
-        guard var reader = MappingReader(node, what: "'store'", sink: self.sink) else {
-            return (nil, nil)
-        }
-        defer { reader.finish() }
-        return (reader.requiredText("folder").map { self.folders.resolve($0) }, reader.text("group")?.value)
-    }
-
-    /// How long runs are kept.
-    private func retention(_ node: YAMLNode) -> Retention {
-        guard var reader = MappingReader(node, what: "'retention'", sink: self.sink) else {
-            return Retention()
-        }
-        defer { reader.finish() }
-        return Retention(
-            age: self.span("age", least: Retention.least, &reader)?.value,
-            runs: reader.int("runs", in: Retention.runRange)?.value
-        )
-    }
-
     private func security(_ root: inout MappingReader, _ site: inout SelfhealConfiguration) {
         root.section("security") { security, _ in
             self.skip(UnsupportedKeys.security, &security)
-            site.allowsSpeakingForOthers = security.bool("speak_for_others")?.value ?? false
-            site.requesterMayApprove = security.bool("requester_may_approve")?.value ?? false
             let kafka = site.inventory.kafka
             security.section("ssl") { ssl, _ in
                 let reason = "to trust your own CA, set 'kafka: { tls: { ca_file: … } }'"
                 self.expect("verify_certificates", is: true, &ssl, because: reason)
-                if ssl.bool("enabled")?.value ?? true {
+                if ssl.flag("enabled") {
                     site.inventory.kafka = kafka ?? KafkaAccess()
                     site.inventory.kafka?.encryption = kafka?.encryption ?? .init()
                 }
             }
             security.section("sasl") { sasl, key in
-                if sasl.bool("enabled")?.value ?? true, kafka?.login == nil {
+                if sasl.flag("enabled"), kafka?.login == nil {
                     let cure = "add 'kafka: { sasl: { mechanism: SCRAM-SHA-512, user: …, password: … } }'"
                     self.sink.report(.lacking("a user and a password", for: key, help: cure))
                 }
@@ -165,7 +147,7 @@ struct ConfigurationReader {
         var names: [String: SourceSpan] = [:]
         var users: [String: SourceSpan] = [:]
         return nodes.compactMap { node in
-            guard var reader = MappingReader(node, what: "a person", sink: self.sink) else {
+            guard var reader = MappingReader(node, what: "a person", keys: .person, sink: self.sink) else {
                 return nil
             }
             defer { reader.finish() }
@@ -196,46 +178,17 @@ struct ConfigurationReader {
 }
 
 extension MappingReader {
-    /// Reads the mapping under a key, if it is there, and reports the keys that `body` did not ask for.
-    mutating func section(_ key: String, _ body: (inout MappingReader, _ key: Spanned<String>) -> Void) {
-        guard let pair = self.pair(key), var reader = MappingReader(pair.value, what: "'\(key)'", sink: self.sink)
+    /// Reads the mapping under a key, if it is there, and reports its unknown and missing keys.
+    func section(_ key: String, _ body: (inout MappingReader, _ key: Spanned<String>) -> Void) {
+        guard let pair = self.pair(key),
+            var reader = MappingReader(pair.value, what: "'\(key)'", keys: self.table.section(key), sink: self.sink)
         else {
             return
         }
         body(&reader, Spanned(key, at: pair.key.span))
+        for key in reader.table.keys where key.isRequired {
+            _ = reader.require(key.name, because: key.description)
+        }
         reader.finish()
-    }
-
-    /// The one pair that is there of a key and the other names it is known by.
-    mutating func pair(_ key: String, or others: [String]) -> YAMLPair? {
-        let found = ([key] + others).compactMap { self.pair($0) }
-        if found.count > 1 {
-            self.sink.report(
-                .sameMeaning(found[1].key.text, found[0].key.text, at: found[1].key.span, first: found[0].key.span)
-            )
-        }
-        return found.first
-    }
-
-    /// The same, and its absence is reported under the first name.
-    mutating func requiredPair(_ key: String, or others: [String], because help: String? = nil) -> YAMLPair? {
-        let pair = self.pair(key, or: others)
-        if pair == nil {
-            _ = self.require(key, because: help)
-        }
-        return pair
-    }
-
-    mutating func text(_ key: String, or others: String...) -> Spanned<String>? {
-        self.pair(key, or: others).flatMap { self.text($0.value, $0.key.text) }
-    }
-
-    mutating func texts(_ key: String, or others: String...) -> [Spanned<String>]? {
-        self.pair(key, or: others).flatMap { self.texts($0.key.text) }
-    }
-
-    /// A port's number.
-    mutating func port(_ key: String) -> Spanned<Int>? {
-        self.int(key, in: 1...65_535)
     }
 }

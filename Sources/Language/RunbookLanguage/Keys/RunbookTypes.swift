@@ -1,0 +1,31 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunVocabulary
+
+/// Value types that several parts of a runbook use.
+extension ValueType {
+    private static let namePattern = "^[a-z][a-z0-9_]{0,63}$"
+
+    static let runbookIdentifier = ValueType.string(matching: namePattern, label: "name").named("name")
+    static let stepName = ValueType.string(matching: namePattern, label: "step id").named("step_name")
+    static let selectionName = ValueType.string(matching: namePattern, label: "selection").named("selection_name")
+    static let expression = ValueType.text.named("expression", label: "expression")
+    static let steps = ValueType.nonEmptyList(.table(.step)).named("steps")
+
+    static let duration: ValueType = {
+        let units = ["w", "d", "h", "m", "s", "ms"].map { #"([0-9]+(\.[0-9]+)?\#($0))?"# }.joined()
+        return ValueType.string(matching: "^\(units)$", label: "duration").with(["minLength": 2]).named("duration")
+    }()
+
+    static let computedDuration = ValueType.string.with(["minLength": 1])
+        .named("span", label: "duration or expression")
+
+    /// A positive number of targets, or a percentage of them.
+    static let share = ValueType.either(
+        .int(1...100_000),
+        .string(matching: "^([1-9][0-9]?|100)%$", label: "percentage")
+    )
+    .named("share")
+}

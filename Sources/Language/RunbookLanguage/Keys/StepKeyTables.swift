@@ -1,0 +1,127 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+import RunVocabulary
+
+/// The keys of a step, apart from those inside its verb.
+extension KeyTable {
+    static let step: KeyTable = KeyTable(
+        "step",
+        including: [.stepOptions],
+        [Key("id", .runbookIdentifier, required: true, "The step's name, unique in the runbook.")] + verbs + flowKeys,
+        rules: [
+            .exactlyOne(of: verbs.map(\.name)), .key("wait", needs: "timeout"), .key("for_each", needs: "steps"),
+            .key("steps", needs: "for_each"),
+        ]
+    )
+
+    /// A step without `for_each`, which has no `steps`.
+    static let singleStep: KeyTable = step.filter { $0 != "steps" }
+
+    /// The verbs, in the order in which messages list them.
+    static let verbs: [Key] = [
+        Key("probe", .table(.probe), "Probes each target once, without changing it."),
+        Key("wait", .table(.wait), "Repeats a probe until a condition holds or the timeout expires."),
+        Key("run", .table(.run), "Runs a command on each target, in batches."),
+        Key("request", .table(.request), "Sends one HTTP request from the engine's machine."),
+        Key("approve", .table(.approve), "Waits until enough approvers agree."),
+        Key("notify", .table(.notify), "Sends a message to channels."),
+        Key(
+            "choose",
+            ValueType.nonEmptyList(.table(.branch)).with(["contains": ["required": ["otherwise"]]]),
+            "Goes to the step of the first condition that holds."
+        ),
+        Key("parallel", .table(.parallel), "Runs several lists of steps at the same time."),
+        Key("for_each", .table(.forEach), "Runs the steps under 'steps' for each element of a list."),
+        Key("call", .table(.call), "Runs another runbook as one step."),
+        Key(
+            "set",
+            ValueType.map(.expression, keys: .runbookIdentifier).with(["minProperties": 1]).named("set"),
+            "Sets variables for later steps."
+        ),
+        Key(
+            "pause",
+            ValueType.expression.with(["type": "string"]),
+            "Waits for a duration, such as 30s, or for the result of an expression."
+        ),
+        Key("finish", .table(.finish), "Ends the run."),
+    ]
+
+    static let undoVerbs: [Key] = verbs.filter { ["run", "request", "call"].contains($0.name) }
+
+    private static let flowKeys: [Key] = [
+        Key("steps", .steps, "The body of 'for_each'. Outside the loop, 'steps.ID.items' is the list of iterations."),
+        Key(
+            "undo",
+            .table(.undo),
+            "The action that reverses this step if the runbook fails and undoes. In it, 'undone' lists the affected nodes, latest first."
+        ),
+        Key(
+            "max_visits",
+            .int(1...1_000),
+            "The number of times that a run may enter this step. The target of a backward jump needs it."
+        ),
+        Key("next", .stepName, "The next step, if it is not the one below."),
+        Key("if_failed", .stepName, "The next step after any unsuccessful outcome that has no route of its own."),
+        Key("if_timed_out", .stepName, "The next step after a timeout."),
+        Key("if_refused", .stepName, "The next step after a refusal by 'require', a limit or an approver."),
+        Key("if_in_doubt", .stepName, "The next step if it is unknown whether the action happened."),
+    ]
+
+    /// The keys that a step and an undo have in common.
+    private static let stepOptions: KeyTable = KeyTable(
+        "step_options",
+        [
+            Key("title", .text, "A description of the step for operators."),
+            Key("when", .expression, "The step is skipped if this is false, and refused if it is unknown."),
+            Key(
+                "require",
+                .expression,
+                "The step is refused unless this is true. It is evaluated on fresh facts immediately before the action on each target."
+            ),
+            Key("timeout", .computedDuration, "The time limit of one attempt on one target."),
+            Key("deadline", .duration, "The time limit of the whole step."),
+            Key("retry", .table(.retry), "Repeats an attempt that has certainly failed."),
+            Key(
+                "verify",
+                .table(.verify),
+                "A probe that checks whether the action took effect. It runs after the action, and settles an action in doubt."
+            ),
+        ]
+    )
+
+    static let undo: KeyTable = KeyTable(
+        "undo",
+        including: [.stepOptions],
+        undoVerbs,
+        rules: [.exactlyOne(of: undoVerbs.map(\.name))]
+    )
+
+    static let retry = KeyTable(
+        "retry",
+        [
+            Key("attempts", .int(1...100), "The total number of attempts."),
+            Key(
+                "backoff",
+                .word(of: Retry.Backoff.self),
+                "Whether the delay between attempts stays the same or doubles."
+            ),
+            Key("initial", .duration, "The delay before the second attempt."),
+            Key("max", .duration, "The longest delay between attempts."),
+            Key("jitter", .bool, default: false, "Whether the delays are randomized."),
+            Key("within", .duration, "No attempt begins later than this after the first one."),
+        ],
+        rules: [.atLeastOne(["attempts", "within"])]
+    )
+
+    static let verify = KeyTable(
+        "verify",
+        including: [.probeKinds],
+        [
+            Key("expect", .expression, required: true, "The condition that the probe's result must meet."),
+            Key("every", .duration, "The time between probes. Defaults to 1s."),
+        ]
+    )
+}

@@ -1,0 +1,245 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+import RunVocabulary
+
+/// The keys inside each verb.
+extension KeyTable {
+    private static let targeting = KeyTable(
+        "targeting",
+        [
+            Key(
+                "targets",
+                .expression,
+                "A selection, or an expression that gives nodes. An empty list is always refused."
+            ),
+            Key(
+                "expect_targets",
+                .either(.int(1...Int.max), .string(matching: #"^[1-9][0-9]*(\.\.[1-9][0-9]*)?$"#, label: "range")),
+                "The number of targets, such as 3 or 1..3. Any other number is refused."
+            ),
+        ]
+    )
+
+    static let probe = KeyTable("probe", including: [.targeting, .probeKinds], [])
+
+    static let wait = KeyTable(
+        "wait",
+        including: [.targeting, .probeKinds],
+        [
+            Key(
+                "until",
+                .expression,
+                required: true,
+                "The condition to wait for. With 'result' it must hold for every target; 'results' is the whole list."
+            ),
+            Key("every", .duration, "The time between probes. Defaults to 5s."),
+            Key("consecutive", .int(1...1_000), "The number of times in a row that the condition must hold."),
+        ]
+    )
+
+    static let run = KeyTable(
+        "run",
+        including: [.targeting],
+        [
+            Key("local", .bool, "Whether the command runs on the engine's machine instead of on targets."),
+            Key("service", .text, "A service whose commands the configuration defines."),
+            Key("do", .word(of: ServiceVerb.self), "The service command to run."),
+            Key("command", .command, "The program and its arguments. They are passed exactly, without a shell."),
+            Key("script", .text, "A POSIX sh script. It is not interpolated; pass values with 'env'."),
+            Key(
+                "env",
+                .map(.text, keys: .string(matching: "^[A-Za-z_][A-Za-z0-9_]*$", label: "name")),
+                "Environment variables for the command or script."
+            ),
+            Key(
+                "become",
+                .become,
+                "The user that runs the command, through sudo without a password, or 'none' for the login user."
+            ),
+            Key("directory", .text, "The working directory, as an absolute path. Defaults to the home directory."),
+            Key("stdin", .text, "The standard input. Defaults to empty."),
+            Key(
+                "effect",
+                .word(of: EffectClass.self),
+                "The effect on the targets, for guard rails, 'verify' and 'simulate'. 'do' implies it."
+            ),
+            Key(
+                "repeat",
+                .word(of: RepeatPolicy.self),
+                "Whether the command may be sent again: 'guarded' by a receipt on the target (the default), 'safe' or 'never'."
+            ),
+            Key(
+                "batch",
+                .table(.batch),
+                "The batching. By default targets run one at a time, and the first failure stops the step."
+            ),
+        ],
+        rules: [
+            .exactlyOne([["service", "do"], ["command"], ["script"]]), .key("do", needs: "service"),
+            .key("command", needs: "effect"), .key("script", needs: "effect"),
+        ]
+    )
+
+    static let batch = KeyTable(
+        "batch",
+        [
+            Key("size", .share, "The number of targets at once, such as 2 or 25%."),
+            Key("ramp", .list(.share), "The sizes of the first batches, before 'size' applies: [1, 5, 25%]."),
+            Key("order", .expression, "The sort key of 'target', in ascending order."),
+            Key("pause", .duration, "The time between batches."),
+            Key(
+                "max_failures",
+                .either(.int(0...100_000), .string(matching: "^([1-9][0-9]?|100|0)%$", label: "percentage")),
+                "The number of targets that may fail before the step stops."
+            ),
+        ]
+    )
+
+    static let request = KeyTable(
+        "request",
+        [
+            Key(
+                "method",
+                .word(["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"]),
+                "The HTTP method. Defaults to GET."
+            ),
+            Key("url", .text, required: true, "An http:// or https:// URL."),
+            Key("headers", .map(.text), "Headers by name. They can contain secrets."),
+            Key("body", .text, "The request body. It can contain secrets."),
+            Key(
+                "effect",
+                .word(of: EffectClass.self),
+                "The effect on the server. Defaults to 'reads' for GET and HEAD."
+            ),
+            Key("expect_status", .texts, "The statuses that mean success, such as 200. Defaults to 200..299."),
+            Key(
+                "repeat",
+                .word(of: RepeatPolicy.self),
+                "Whether the request may be sent again: 'never' (the default) or 'safe'."
+            ),
+            Key(
+                "idempotency_key",
+                .bool,
+                "Whether the action's id is sent as Idempotency-Key, so that the server can drop duplicates."
+            ),
+        ],
+        rules: [.custom(effectUnlessReading, "Methods other than GET and HEAD need `effect`.")]
+    )
+
+    private static let effectUnlessReading: JSON = {
+        let reads: JSON = ["method": ["enum": ["GET", "HEAD"]]]
+        return ["anyOf": [["properties": reads], ["required": ["effect"]]]]
+    }()
+
+    static let approve = KeyTable(
+        "approve",
+        [
+            Key("message", .text, required: true, "The question, with everything that an approver needs to decide."),
+            Key("from", .texts, required: true, "The approvers, such as role:sre or person:ada."),
+            Key("needed", .int(1...100), "The number of different people who must agree."),
+            Key("timeout", .duration, required: true, "The time that approvers have to answer."),
+            Key(
+                "on_timeout",
+                .word(of: ApproveAction.Silence.self),
+                required: true,
+                "The step's outcome if the timeout expires."
+            ),
+            Key("channels", ValueType.texts.with(["minItems": 1]), "The channels that receive the question."),
+        ]
+    )
+
+    static let notify = KeyTable(
+        "notify",
+        [
+            Key(
+                "channels",
+                ValueType.texts.with(["minItems": 1]),
+                required: true,
+                "Channels that the configuration defines."
+            ),
+            Key("severity", .word(of: Severity.self), "The severity of the message."),
+            Key("message", .text, required: true, "The message."),
+        ]
+    )
+
+    static let branch = KeyTable(
+        "choose_branch",
+        [
+            Key("when", .expression, "The branch is taken if this is the first condition that holds."),
+            Key("next", .stepName, "The step to which the branch leads."),
+            Key("otherwise", .stepName, "The next step if no condition holds. Each 'choose' needs one."),
+            Key("if_unknown", .stepName, "The next step if a condition is unknown."),
+        ],
+        rules: [
+            .exactlyOne([["when", "next"], ["otherwise"], ["if_unknown"]]), .key("when", needs: "next"),
+            .key("next", needs: "when"),
+        ]
+    )
+
+    static let parallel: KeyTable = KeyTable(
+        "parallel",
+        [
+            Key(
+                "join",
+                .either(.word(["all", "any"]), .int(1...Int.max)),
+                "The number of branches that must succeed. Defaults to all."
+            ),
+            Key("branches", .map(.steps, keys: .runbookIdentifier), required: true, "The lists of steps, by name."),
+        ]
+    )
+
+    static let forEach = KeyTable(
+        "for_each",
+        [
+            Key("as", .runbookIdentifier, required: true, "The variable that holds the element."),
+            Key("in", .expression, required: true, "The list."),
+            Key("serial", .share, "The number of elements at once, such as 2 or 25%. Defaults to 1."),
+            Key("pause", .computedDuration, "The time between elements."),
+            Key("stop_after_failures", .int(1...100_000), "No further element begins after this many have failed."),
+        ]
+    )
+
+    static let call = KeyTable(
+        "call",
+        [
+            Key("runbook", .string, required: true, "The name of a runbook in the same directory, or a relative path."),
+            Key("with", .map(.expression), "Expressions for its parameters."),
+        ]
+    )
+
+    static let finish = KeyTable(
+        "finish",
+        [
+            Key(
+                "outcome",
+                .word(RunOutcome.allCases.filter { $0 != .cancelled }.map(\.rawValue)),
+                required: true,
+                "The outcome of the run."
+            ),
+            Key("message", .text, "The reason for the outcome."),
+        ]
+    )
+
+    static let become = KeyTable(
+        "become",
+        [
+            Key("user", .string, required: true, "The user that runs the command."),
+            Key("method", .word(of: BecomeMethod.self), "The way to switch user."),
+            Key(
+                "receipts",
+                .string(matching: "^/", label: "absolute path"),
+                "The directory of that user's receipts, in place of its home directory."
+            ),
+        ]
+    )
+}
+
+extension ValueType {
+    static let become = ValueType.either(
+        .string(matching: #"^[A-Za-z0-9_.][A-Za-z0-9_.@\\-]*$"#, label: "user name"),
+        .table(.become)
+    )
+}

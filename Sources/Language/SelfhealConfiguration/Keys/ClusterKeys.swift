@@ -1,0 +1,85 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+import RunVocabulary
+
+/// The keys of `cluster`, `clusters`, `services` and `people`.
+extension KeyTable {
+    static let cluster = KeyTable(
+        "cluster",
+        [
+            Key("name", .identifier, default: "kafka", "The cluster's name in messages and locks."),
+            Key(
+                "id",
+                .text,
+                aliases: ["cluster_id"],
+                "The value of /cluster/id in ZooKeeper. Recovery runbooks use it to check that they restored the right data."
+            ),
+            Key("zookeeper_chroot", .text, "The path at the end of Kafka's zookeeper.connect, such as /kafka."),
+        ] + NodeList.all.map { Key($0.key, .list(.table(.node)), $0.description) },
+        rules: [.atLeastOne(NodeList.all.map(\.key))]
+    )
+
+    static let node = KeyTable(
+        "node",
+        [
+            Key("name", .identifier, aliases: ["node_id"], "The node's name. Defaults to its host."),
+            Key("host", .text, required: true, "The host name or address, without a port."),
+            Key("port", .port, "The port of the node's service. Its name and default depend on the node's list."),
+            Key("jmx_port", .port, "The port named 'jmx'."),
+            Key(
+                "controller_port",
+                .port,
+                "The KRaft controller listener. It adds the role 'kraft_controller', so a broker becomes a combined node."
+            ),
+            Key("ports", .map(.port, keys: .identifier), "Further ports by name, such as { admin: 8080 }."),
+            Key("id", ValueType.int(0...Int(Int32.max)).orVariable, "The node's 'broker.id' or 'myid'."),
+            Key("datacenter", .text, "The node's datacenter."),
+            Key("rack", .text, "The node's failure domain within its datacenter."),
+            Key("voter", .flag, default: true, "Whether the node counts towards a quorum. False for an observer."),
+            Key("data_dir", .text, "The data directory on the node. For ZooKeeper it has 'myid' and 'version-2'."),
+            Key("log_dir", .text, "The directory of the transaction log, if it is not the data directory."),
+            Key("roles", .identifiers, "Further roles by which runbooks select the node."),
+            Key("labels", .map(.text), "Labels that expressions can read."),
+            Key("ssh", .table(.nodeSSH), "SSH settings of this node. They override the top-level 'ssh'."),
+            Key("services", .services, "Service commands of this node. They override the top-level 'services'."),
+            Key(
+                "monitors",
+                .monitors,
+                aliases: ["methods"],
+                "The monitors of this node, in place of those under 'monitoring'. [] turns monitoring off."
+            ),
+        ]
+    )
+
+    static let otherCluster = KeyTable(
+        "other_cluster",
+        [
+            Key("name", .identifier, "The cluster's name. Defaults to its key under 'clusters'."),
+            Key("id", .text, aliases: ["cluster_id"], "The Kafka cluster id."),
+            Key("datacenter", .text, "The cluster's datacenter."),
+        ]
+    )
+
+    static let service = KeyTable(
+        "service",
+        [Key("systemctl", .identifier, "A systemd unit. Commands that are not given run 'systemctl VERB UNIT'.")]
+            + ServiceVerb.allCases.map { Key($0.rawValue, .command, "The command for 'do: \($0.rawValue)'.") }
+    )
+
+    static let person = KeyTable(
+        "person",
+        [
+            Key("name", .identifier, required: true, "The name in runbooks and the journal: person:ada."),
+            Key("unix_user", .identifier, "The person's login on this machine, which is needed to vote."),
+            Key("roles", .identifiers, "The roles by which runbooks ask the person: role:sre."),
+        ]
+    )
+}
+
+extension ValueType {
+    static let services = ValueType.map(.either(.word(["systemctl"]), .table(.service)), keys: .identifier)
+        .named("services")
+}

@@ -1,0 +1,87 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+
+/// The keys of `kafka`, `kubernetes` and `endpoints`, which give probes their credentials.
+extension KeyTable {
+    static let kafka = KeyTable(
+        "kafka",
+        including: [.kafkaListener],
+        [
+            Key(
+                "controllers",
+                .table(.kafkaListener),
+                "The settings of the controllers' listeners, if they differ from the brokers'. {} means plaintext."
+            )
+        ]
+    )
+
+    private static let kafkaListener = KeyTable(
+        "kafka_listener",
+        [
+            Key("tls", .either(.flag, .table(.kafkaTLS)), "Whether probes use TLS, or the TLS settings."),
+            Key("sasl", .table(.kafkaSASL), "The SASL login of probes."),
+        ]
+    )
+
+    static let kafkaTLS = KeyTable(
+        "kafka_tls",
+        [
+            .caFile,
+            Key("certificate", .path, "A PEM file with the client certificate."),
+            Key("key", .path, "A PEM file with the certificate's private key. Defaults to the certificate's file."),
+        ],
+        rules: [.key("key", needs: "certificate")]
+    )
+
+    static let kafkaSASL = KeyTable(
+        "kafka_sasl",
+        [
+            Key(
+                "mechanism",
+                .word(of: KafkaAccess.Login.Mechanism.self),
+                required: true,
+                "The SASL mechanism. SCRAM does not send the password."
+            ),
+            Key("user", .text, required: true, "The user name."),
+            Key("password", .text, required: true, "${NAME} or ${file:PATH}. It is read for each probe."),
+        ]
+    )
+
+    static let kubernetes = KeyTable(
+        "kubernetes",
+        [
+            Key("url", .text, required: true, "The URL of the API server, such as https://10.96.0.1:443."),
+            Key(
+                "token",
+                .text,
+                "The token of a service account that can read pods: ${NAME} or ${file:PATH}. It is read for each probe."
+            ),
+            .caFile,
+        ]
+    )
+
+    static let endpoint = KeyTable(
+        "endpoint",
+        [
+            Key(
+                "url",
+                .text,
+                required: true,
+                "The URLs to which the entry applies. Scheme, host and port must be equal, and a path must be a prefix. The host * matches the 'host' of any node."
+            ),
+            Key("username", .text, "The user for basic authentication."),
+            Key("password", .text, "That user's password: ${NAME} or ${file:PATH}. It is read for each request."),
+            Key("token", .text, "A bearer token: ${NAME} or ${file:PATH}. It is read for each request."),
+            .caFile,
+            Key(
+                "proxy",
+                .text,
+                "An http://, https://, socks5:// or socks5h:// URL. Without it the connection is direct, even if http_proxy is set."
+            ),
+            Key("headers", .map(.text), "Further headers, such as Origin."),
+        ]
+    )
+}

@@ -1,0 +1,65 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import Monitoring
+import RunVocabulary
+
+/// The keys of `watch`; those that are stored directly are in `MonitorSettings.swift`.
+extension KeyTable {
+    static let watch = KeyTable("watch", otherWatchKeys + MonitorSettings.watchKeys)
+
+    private static let otherWatchKeys: [Key] = [
+        Key("runbooks", .oneOrList(.path), "The files of the runbooks whose triggers the daemon evaluates."),
+        Key("load", .table(.load), "A limit on the cluster's load, above which triggers wait."),
+        Key(
+            "maintenance",
+            ValueType.list(.table(.window)).with(["maxItems": MaintenanceWindow.limit.settingJSON]),
+            "Maintenance windows, during which triggers wait."
+        ),
+    ]
+
+    static let load = KeyTable(
+        "load",
+        [
+            Key("url", .text, required: true, "The URL of a Prometheus server."),
+            Key(
+                "query",
+                .text,
+                "A query with one result. Defaults to the mean CPU use of the brokers' hosts, in percent."
+            ),
+            Key("above", .int(0...1_000_000_000), default: 80, "Triggers wait while the result is above this."),
+            Key("unless", .table(.loadException), "An emergency in which triggers ignore the load."),
+        ]
+    )
+
+    private static let loadException = KeyTable(
+        "load_exception",
+        [
+            Key("query", .text, required: true, "A query with one result."),
+            Key(
+                "above",
+                .int(0...1_000_000_000),
+                required: true,
+                "Triggers ignore the load while the result is above this."
+            ),
+        ]
+    )
+
+    static let window = KeyTable(
+        "maintenance_window",
+        [
+            Key("from", .text, "The local time at which the window begins, such as 2026-11-22 01:00."),
+            Key("to", .text, "The local time at which the window ends."),
+            Key("cron", .text, "The start of a recurring window: minute, hour, day of the month, month and weekday."),
+            Key("lasts", .duration(atLeast: .minutes(1)), "The length of a recurring window, at most 7d."),
+            Key("timezone", .text, default: "UTC", "The time zone, such as Europe/Berlin."),
+            Key("runbooks", .texts, "The names of the runbooks that wait. Defaults to all."),
+            Key("because", .text, "The reason, which 'selfheal why' shows."),
+        ],
+        rules: [
+            .exactlyOne([["from", "to"], ["cron", "lasts"]]), .key("from", needs: "to"), .key("to", needs: "from"),
+            .key("cron", needs: "lasts"), .key("lasts", needs: "cron"),
+        ]
+    )
+}
