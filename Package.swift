@@ -345,7 +345,7 @@ let package = Package(
                 "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration",
             ]
         ),
-        tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunVocabulary", "TestSupport"]),
+        tests("NotificationsTests", ["CurlTransfer", "Notifications", "RunPlan", "RunVocabulary", "TestSupport"]),
         tests("LabBrokersTests", ["LabBrokers", "ProbeKafka", "Probes", "TestSupport"]),
         tests("LabClusterTests", ["LabCluster", "ProbeZooKeeper"]),
         tests("ProbeKafkaTests", ["LabBrokers", "ProbeKafka", "Probes", "RunVocabulary", "TestSupport"]),

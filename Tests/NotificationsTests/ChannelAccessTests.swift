@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Foundation
+import RunPlan
 import RunVocabulary
 import Synchronization
 import TestSupport
@@ -78,7 +79,7 @@ import Testing
         defer { proxy.stop() }
         let slack = ChannelConfiguration.Webhook(
             url: Secret("http://127.0.0.1:1/services/T0KEN"),
-            headers: [("X-Token", Secret("Bearer s3cret"))],
+            headers: [.init("X-Token", Secret("Bearer s3cret"))],
             credentials: .init(user: "ada", password: Secret("hunter2")),
             proxy: Secret("http://127.0.0.1:\(proxy.port)")
         )

@@ -3,6 +3,7 @@
 
 import CurlTransfer
 import Foundation
+import RunPlan
 import RunVocabulary
 import Synchronization
 import TestSupport
@@ -163,7 +164,7 @@ import Testing
         let hook = ChannelConfiguration.webhook(
             .init(
                 url: Secret("http://127.0.0.1:\(server.port)/hooks/T0KEN"),
-                headers: [("Authorization", Secret("Bearer s3cret"))],
+                headers: [.init("Authorization", Secret("Bearer s3cret"))],
                 signingKey: Secret("k3y")
             )
         )
@@ -243,7 +244,7 @@ import Testing
         defer { server.stop() }
         let url = "http://ada:hunter2@127.0.0.1:\(server.port)/hooks/T0KEN"
         let hook = ChannelConfiguration.webhook(
-            .init(url: Secret(url), headers: [("Authorization", Secret("Bearer s3cret"))])
+            .init(url: Secret(url), headers: [.init("Authorization", Secret("Bearer s3cret"))])
         )
         try await withWorld { transfer, _ in
             let report = try await Self.deliver(by: hook, with: transfer)
@@ -337,8 +338,8 @@ import Testing
                 )
             ),
             "f": .webhook(.init(url: Secret("ftp://example.org/T0KEN"))),
-            "g": .webhook(.init(url: Secret("https://example.org/"), headers: [("X", Secret("a\r\nb"))])),
-            "h": .webhook(.init(url: Secret("https://example.org/"), headers: [("Idempotency-Key", Secret("a"))])),
+            "g": .webhook(.init(url: Secret("https://example.org/"), headers: [.init("X", Secret("a\r\nb"))])),
+            "h": .webhook(.init(url: Secret("https://example.org/"), headers: [.init("Idempotency-Key", Secret("a"))])),
             "i": .slack(.init(url: Secret("not a url"))),
             "j": .file(path: "relative.jsonl"),
             "k": .file(path: "/tmp/fine.jsonl"),

@@ -269,7 +269,7 @@ private struct Example {
         }
         #expect(installed.watch.startsBeforeRefusing == 2)
         #expect(Loaded(Self.cluster + "recovery: { max_attempts: 1 }").configuration?.watch.startsBeforeRefusing == 1)
-        #expect(outside.encryption == .required)
+        #expect(outside.requireTLS == .required)
         #expect(outside.credentials?.password == Secret("not shown"))
         let base = try #require(byName["base alone"]?.configuration)
         #expect(base.watch.every == .seconds(30))

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -24,7 +25,7 @@ import Testing
         #expect(loaded.diagnostics == [])
         let slack =
             if case .slack(let slack)? = loaded.configuration?.channels.first?.kind { slack } else {
-                Channel.Webhook?.none
+                ChannelConfiguration.Webhook?.none
             }
         #expect(slack?.credentials?.user == "u" && slack?.headers.map(\.name) == ["X-Team"])
         #expect(slack?.trustedAuthorities == "/etc/selfheal/ca.pem")
@@ -101,18 +102,18 @@ import Testing
     }
 
     @Test(arguments: [
-        ("host: localhost", Channel.Mail.Encryption.opportunistic), ("host: 127.0.0.1", .opportunistic),
+        ("host: localhost", ChannelConfiguration.Encryption.opportunistic), ("host: 127.0.0.1", .opportunistic),
         ("host: mail.example.com", .required), ("host: mail.example.com, tls: never", .never),
     ])
     func `mail that leaves this machine is encrypted unless told otherwise`(
         text: String,
-        encryption: Channel.Mail.Encryption
+        encryption: ChannelConfiguration.Encryption
     ) throws {
         guard case .smtp(let mail) = try #require(Self.mail(text).configuration).channels[0].kind else {
             Issue.record("no mail")
             return
         }
-        #expect(mail.encryption == encryption)
+        #expect(mail.requireTLS == encryption)
     }
 
     @Test(arguments: ["mail.example.com", "http://mail.example.com", "smtp://", "smtp://a:0", "smtp://a:x", "smtp:/a"])

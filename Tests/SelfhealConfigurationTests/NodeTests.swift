@@ -5,6 +5,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 import RunbookSource
+import RunbookYAML
 import SelfhealConfiguration
 import TestSupport
 import Testing
@@ -121,7 +122,7 @@ import Testing
             return
         }
         #expect(mail.server == "smtp://smtp.example.com:587")
-        #expect(mail.encryption == .required)
+        #expect(mail.requireTLS == .required)
         #expect(mail.credentials?.user == "alerts")
         #expect(mail.to == ["ops@example.com"])
     }

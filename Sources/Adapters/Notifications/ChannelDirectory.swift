@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import CurlTransfer
+package import RunPlan
 
 /// What is wrong with one channel's configuration.
 struct ChannelProblem: Error, Hashable, Sendable {
@@ -57,6 +58,7 @@ package struct ChannelDirectory: Sendable {
                     case .slack(let slack):
                         try SlackChannel(slack, transfer: transfer, unixMilliseconds: unixMilliseconds)
                     case .file(let path): try FileChannel(path: path)
+                    case .console: try FileChannel(path: "/dev/stderr")
                     }
                 entries[name] = Entry(channel: channel, places: DeliveryLimiter())
             } catch {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import RunPlan
 internal import RunVocabulary
 
 /// The receiver of a webhook or Slack channel: its URL, authentication, CA and proxy.
@@ -73,10 +74,10 @@ struct HTTPEndpoint: Sendable {
         }
     }
 
-    private var authenticationHeaders: [(name: String, value: Secret<String>)] {
+    private var authenticationHeaders: [ChannelConfiguration.Header] {
         guard let credentials = self.configuration.credentials else { return self.configuration.headers }
         let token = Base64.text(Array("\(credentials.user):\(credentials.password.reveal())".utf8))
-        return self.configuration.headers + [("Authorization", Secret("Basic \(token)"))]
+        return self.configuration.headers + [.init("Authorization", Secret("Basic \(token)"))]
     }
 
     private func request(_ body: [UInt8], headers: [HTTPHeader], timeout: Duration) -> HTTPRequest {

@@ -3,6 +3,7 @@
 
 internal import CurlTransfer
 internal import Glibc
+import RunPlan
 internal import RunVocabulary
 
 struct MailChannel: Channel {
@@ -86,8 +87,8 @@ struct MailChannel: Channel {
         MailEnvelope(
             // libcurl sends the URL's path with EHLO, and without one cuts the host name at its first dot.
             server: "\(self.configuration.server)/\(self.configuration.hello ?? Self.hostName)",
-            requireTLS: self.configuration.requireTLS,
-            credentials: self.configuration.credentials,
+            requireTLS: MailEnvelope.TLSRequirement(self.configuration.requireTLS),
+            credentials: self.configuration.credentials.map { .init(user: $0.user, password: $0.password) },
             from: self.sender.address,
             recipients: self.refused.isEmpty
                 ? self.recipients.map(\.address) : self.refused.filter(\.isTemporary).map(\.address),
@@ -110,4 +111,14 @@ struct MailChannel: Channel {
 extension MailReceipt.RefusedRecipient {
     /// Whether the server may accept the recipient later, as with greylisting.
     fileprivate var isTemporary: Bool { self.reply.code < 500 }
+}
+
+extension MailEnvelope.TLSRequirement {
+    fileprivate init(_ encryption: ChannelConfiguration.Encryption) {
+        switch encryption {
+        case .required: self = .required
+        case .opportunistic: self = .opportunistic
+        case .never: self = .never
+        }
+    }
 }

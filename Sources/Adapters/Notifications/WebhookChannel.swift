@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import CurlTransfer
+import RunPlan
 internal import RunVocabulary
 
 struct WebhookChannel: Channel {

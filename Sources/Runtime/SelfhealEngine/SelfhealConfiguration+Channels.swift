@@ -3,19 +3,24 @@
 
 import CurlTransfer
 package import Notifications
+import RunPlan
 import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
 extension SelfhealConfiguration {
+    /// The channels, with the path of a file made absolute.
+    private var channelsByName: [String: ChannelConfiguration] {
+        self.channels.reduce(into: [:]) { channels, channel in
+            channels[channel.name] =
+                if case .file(let path) = channel.kind { .file(path: path.absolutePath) } else { channel.kind }
+        }
+    }
+
     /// The channels of the configuration, ready to deliver.
     func directory(over transfer: CurlTransfer) throws(EngineError) -> ChannelDirectory {
-        var channels: [String: ChannelConfiguration] = [:]
-        for channel in self.channels {
-            channels[channel.name] = ChannelConfiguration(channel.kind)
-        }
         do {
-            return try ChannelDirectory(channels, transfer: transfer) { SystemWallClock().now.milliseconds }
+            return try ChannelDirectory(self.channelsByName, transfer: transfer) { SystemWallClock().now.milliseconds }
         } catch {
             let problems = error.problems.map { "channel '\($0.channel)': \($0.message)" }
             throw EngineError(problems.joined(separator: "\n"))
@@ -25,10 +30,7 @@ extension SelfhealConfiguration {
     /// Tests each channel without sending a message; a channel whose settings are invalid fails.
     package func checkChannels(timeout: Duration) async -> [String: ChannelCheck] {
         let transfer = CurlTransfer()
-        var valid: [String: ChannelConfiguration] = [:]
-        for channel in self.channels {
-            valid[channel.name] = ChannelConfiguration(channel.kind)
-        }
+        var valid = self.channelsByName
         var checks: [String: ChannelCheck] = [:]
         while !valid.isEmpty {
             do {
@@ -43,54 +45,5 @@ extension SelfhealConfiguration {
         }
         await transfer.shutdown()
         return checks
-    }
-}
-
-extension ChannelConfiguration.Webhook {
-    fileprivate init(_ webhook: Channel.Webhook) {
-        self.init(
-            url: webhook.url,
-            headers: webhook.headers.map { ($0.name, $0.value) },
-            signingKey: webhook.signingKey,
-            trustedAuthorities: webhook.trustedAuthorities,
-            credentials: webhook.credentials.map { MailEnvelope.Credentials(user: $0.user, password: $0.password) },
-            proxy: webhook.proxy
-        )
-    }
-}
-
-extension ChannelConfiguration {
-    fileprivate init(_ kind: Channel.Kind) {
-        switch kind {
-        case .smtp(let mail):
-            self = .smtp(
-                SMTP(
-                    server: mail.server,
-                    requireTLS: MailEnvelope.TLSRequirement(mail.encryption),
-                    credentials: mail.credentials.map {
-                        MailEnvelope.Credentials(user: $0.user, password: $0.password)
-                    },
-                    from: mail.from,
-                    to: mail.to,
-                    trustedAuthorities: mail.trustedAuthorities,
-                    hello: mail.hello,
-                    proxy: mail.proxy
-                )
-            )
-        case .webhook(let webhook): self = .webhook(Webhook(webhook))
-        case .slack(let webhook): self = .slack(Webhook(webhook))
-        case .file(let path): self = .file(path: path.absolutePath)
-        case .console: self = .file(path: "/dev/stderr")
-        }
-    }
-}
-
-extension MailEnvelope.TLSRequirement {
-    fileprivate init(_ encryption: Channel.Mail.Encryption) {
-        switch encryption {
-        case .required: self = .required
-        case .opportunistic: self = .opportunistic
-        case .never: self = .never
-        }
     }
 }

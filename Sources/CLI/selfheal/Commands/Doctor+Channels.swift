@@ -3,6 +3,7 @@
 
 import Doctor
 import Notifications
+import RunPlan
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -21,7 +22,7 @@ extension ChannelFacts {
                 case .failed(let text): Finding(channel.name, .wrong, message: text)
                 case nil: nil
                 }
-            return ChannelFacts(name: channel.name, kind: channel.kind.word, check: finding)
+            return ChannelFacts(name: channel.name, kind: channel.kind.kindName, check: finding)
         }
     }
 }

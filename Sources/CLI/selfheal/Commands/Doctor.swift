@@ -162,16 +162,3 @@ extension StoreFacts {
         )
     }
 }
-
-extension Channel.Kind {
-    /// The kind as the configuration writes it.
-    var word: String {
-        switch self {
-        case .smtp: "smtp"
-        case .webhook: "webhook"
-        case .slack: "slack"
-        case .file: "file"
-        case .console: "console"
-        }
-    }
-}

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -52,7 +53,7 @@ extension ConfigurationReader {
             return nil
         }
         reader.table = word.value.keys
-        let kind: Channel.Kind? =
+        let kind: ChannelConfiguration? =
             switch word.value {
             case .smtp: self.mail(&reader)
             case .webhook: self.webhook(&reader, isSlack: false).map { .webhook($0) }
@@ -66,11 +67,11 @@ extension ConfigurationReader {
 
     // MARK: Mail
 
-    private func mail(_ reader: inout MappingReader) -> Channel.Kind? {
+    private func mail(_ reader: inout MappingReader) -> ChannelConfiguration? {
         let server = self.mailServer(&reader)
         let from = reader.requiredText("from").flatMap(self.mailAddress)
         let recipients = self.recipients(&reader)
-        let encryption = reader.word("tls", Channel.Mail.Encryption.self)
+        let encryption = reader.word("tls", ChannelConfiguration.Encryption.self)
         let credentials = self.credentials(&reader)
         let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
         let hello = reader.text("hello")
@@ -86,12 +87,12 @@ extension ConfigurationReader {
             self.sink.report(.passwordInTheOpen(at: encryption?.span ?? reader.span))
         }
         return .smtp(
-            Channel.Mail(
+            ChannelConfiguration.SMTP(
                 server: server.text,
-                encryption: encryption?.value ?? (server.isOnThisMachine ? .opportunistic : .required),
+                requireTLS: encryption?.value ?? (server.isOnThisMachine ? .opportunistic : .required),
+                credentials: credentials,
                 from: from,
                 to: recipients,
-                credentials: credentials,
                 trustedAuthorities: authorities,
                 hello: hello?.value,
                 proxy: proxy
@@ -148,12 +149,12 @@ extension ConfigurationReader {
         return text.value
     }
 
-    private func credentials(_ reader: inout MappingReader) -> Channel.Credentials? {
+    private func credentials(_ reader: inout MappingReader) -> ChannelConfiguration.Credentials? {
         let user = reader.text("user")
         let password = self.secret("password", &reader)
         switch (user, password) {
         case (let user?, let password?):
-            return Channel.Credentials(user: user.value, password: password.value)
+            return ChannelConfiguration.Credentials(user: user.value, password: password.value)
         case (.some, nil):
             _ = reader.require("password", because: "write password: \"${SMTP_PASSWORD}\"")
             return nil
@@ -167,19 +168,19 @@ extension ConfigurationReader {
 
     // MARK: HTTP
 
-    private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> Channel.Webhook? {
+    private func webhook(_ reader: inout MappingReader, isSlack: Bool) -> ChannelConfiguration.Webhook? {
         let url = self.webAddress(&reader, "url", isSecret: isSlack)
         let key = isSlack ? nil : self.secret("signing_key", &reader)?.value
         let headers = (reader.named("headers", "a mapping of names to strings") ?? []).compactMap { name, node in
             self.secret(node, name.value, isSecret: Self.carriesSecret(header: name.value), reader).map {
-                Channel.Webhook.Header(name: name.value, value: $0.value)
+                ChannelConfiguration.Header(name.value, $0.value)
             }
         }
         let authorities = reader.text("ca_file").map { self.folders.resolve($0) }
         let credentials = self.credentials(&reader)
         let proxy = self.channelProxy(&reader)
         return url.map {
-            Channel.Webhook(
+            ChannelConfiguration.Webhook(
                 url: $0,
                 headers: headers,
                 signingKey: key,
@@ -279,7 +280,7 @@ extension KeyTable {
             Key("port", .port, "The port that goes with 'host'. Port 465 uses TLS from the start."),
             Key(
                 "tls",
-                .word(of: Channel.Mail.Encryption.self),
+                .word(of: ChannelConfiguration.Encryption.self),
                 "The use of STARTTLS. Defaults to 'required', or to 'opportunistic' for a server on this machine."
             ),
             Key("from", .text, required: true, aliases: ["from_email"], "The sender."),

@@ -1,24 +1,64 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import CurlTransfer
 package import RunVocabulary
 
 /// How one named channel reaches people.
-package enum ChannelConfiguration: Sendable {
+package enum ChannelConfiguration: Hashable, Sendable {
     case smtp(SMTP)
     case webhook(Webhook)
     /// An incoming webhook of Slack, or of a chat that takes the same form; it has no signing key.
     case slack(Webhook)
-    /// Appends one JSON line per notice to a file; `/dev/stderr` prints them.
+    /// Appends one JSON line per notice to a file.
     case file(path: String)
+    /// Prints the same lines to the engine's standard error.
+    case console
+
+    /// The value of `kind` in the configuration.
+    package var kindName: String {
+        switch self {
+        case .smtp: "smtp"
+        case .webhook: "webhook"
+        case .slack: "slack"
+        case .file: "file"
+        case .console: "console"
+        }
+    }
+
+    /// The use of STARTTLS.
+    package enum Encryption: String, Hashable, Sendable, CaseIterable {
+        case required
+        /// Used if the server offers it, which an attacker on the network can prevent.
+        case opportunistic
+        case never
+    }
+
+    package struct Credentials: Hashable, Sendable {
+        package var user: String
+        package var password: Secret<String>
+
+        package init(user: String, password: Secret<String>) {
+            self.user = user
+            self.password = password
+        }
+    }
+
+    package struct Header: Hashable, Sendable {
+        package var name: String
+        package var value: Secret<String>
+
+        package init(_ name: String, _ value: Secret<String>) {
+            self.name = name
+            self.value = value
+        }
+    }
 
     /// Mail by way of one server.
-    package struct SMTP: Sendable {
+    package struct SMTP: Hashable, Sendable {
         /// `smtp://host:port` or `smtps://host:port`.
         package var server: String
-        package var requireTLS: MailEnvelope.TLSRequirement
-        package var credentials: MailEnvelope.Credentials?
+        package var requireTLS: Encryption
+        package var credentials: Credentials?
         /// An address, or `Name <address>`; so are the recipients.
         package var from: String
         package var to: [String]
@@ -31,8 +71,8 @@ package enum ChannelConfiguration: Sendable {
 
         package init(
             server: String,
-            requireTLS: MailEnvelope.TLSRequirement = .required,
-            credentials: MailEnvelope.Credentials? = nil,
+            requireTLS: Encryption = .required,
+            credentials: Credentials? = nil,
             from: String,
             to: [String],
             trustedAuthorities: String? = nil,
@@ -51,25 +91,25 @@ package enum ChannelConfiguration: Sendable {
     }
 
     /// A POST of JSON to any receiver, with the notice's id as `Idempotency-Key`.
-    package struct Webhook: Sendable {
+    package struct Webhook: Hashable, Sendable {
         /// A secret as a whole, since many receivers have no other.
         package var url: Secret<String>
         /// Further header lines, for a token say.
-        package var headers: [(name: String, value: Secret<String>)]
+        package var headers: [Header]
         /// Signs each message; see ``MessageSignature``.
         package var signingKey: Secret<String>?
         package var trustedAuthorities: String?
         /// Sent as basic authentication.
-        package var credentials: MailEnvelope.Credentials?
+        package var credentials: Credentials?
         /// The URL of the proxy, or an empty text for none; by default the environment decides.
         package var proxy: Secret<String>?
 
         package init(
             url: Secret<String>,
-            headers: [(name: String, value: Secret<String>)] = [],
+            headers: [Header] = [],
             signingKey: Secret<String>? = nil,
             trustedAuthorities: String? = nil,
-            credentials: MailEnvelope.Credentials? = nil,
+            credentials: Credentials? = nil,
             proxy: Secret<String>? = nil
         ) {
             self.credentials = credentials
