@@ -21,7 +21,7 @@ extension RunbookDocument {
         }
         if let place = index.key(at: offset) {
             let text = (place.isChoice ? page(place.key.name) : nil) ?? place.key.description
-            return Hover(text: text ?? "`\(place.key.name)`", span: place.span)
+            return Hover(text: text, span: place.span)
         }
         if let hover = index.expression(at: offset).flatMap({ self.typeHover($0, at: offset) }) {
             return hover

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import KeyTables
+import KeyTables
 package import RunVocabulary
 
 /// What `selfheal serve` answers over HTTP.

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-package import KeyTables
-package import RunVocabulary
+import KeyTables
+import RunVocabulary
 
 /// `logging:`: what `selfheal serve` writes, how, and where.
 package struct LogSettings: Hashable, Settings {

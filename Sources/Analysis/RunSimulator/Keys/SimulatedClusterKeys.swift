@@ -58,7 +58,7 @@ extension KeyTable {
         [
             Key(
                 "data",
-                .word(of: Scenario.Holding.self),
+                .word(of: Scenario.DiskContents.self),
                 default: member.holding.rawValue,
                 "The initial state of its data."
             ),

@@ -177,7 +177,7 @@ package struct ScenarioReader {
         member.holding = fields.word("data") ?? member.holding
         member.epoch = fields.int("epoch") ?? member.epoch
         member.zxid = fields.int("zxid")
-        member.isVoter = !(fields.flag("observer"))
+        member.isVoter = !fields.flag("observer")
         member.datacenter = fields.text("datacenter") ?? ""
         attributes[name] = self.attributes(fields)
         fields.finish()
