@@ -85,7 +85,9 @@ extension ConfigurationReader {
             return nil
         }
         defer { reader.finish() }
-        let host = reader.requiredText("host", because: "add its address, such as host: kafka1.example.com").flatMap(self.host)
+        let host = reader.requiredText("host", because: "add its address, such as host: kafka1.example.com").flatMap(
+            self.host
+        )
         let name = reader.text("name").flatMap { self.name($0, "node") }
         let extraRoles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role")?.value }
         let id = reader.int("id")
