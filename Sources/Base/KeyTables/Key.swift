@@ -26,7 +26,8 @@ package struct Key: Sendable {
     ) {
         self.name = name
         self.type = type
-        self.defaultValue = (defaultValue?.settingJSON).flatMap { $0.isNull || $0 == .array([]) ? nil : $0 }
+        let initial = defaultValue?.settingJSON ?? .null
+        self.defaultValue = initial.isNull || initial == .array([]) ? .none : .some(initial)
         self.isRequired = required
         self.aliases = aliases
         self.description = description
