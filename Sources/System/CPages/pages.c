@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+// Generated from docs/diagnostics by 'make generate'. Do not edit.
+
 #include "CPages.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-// A tidy test holds the list equal to the folder.
 static const unsigned char diagnostics[] = {
 #embed "../../../docs/diagnostics/RB0001.md" suffix(, 0,)
 #embed "../../../docs/diagnostics/RB0002.md" suffix(, 0,)
