@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -462,12 +463,9 @@ static long long look(void) {
 
 // MARK: The process
 
-static _Noreturn void supervise(int socket) {
+static _Noreturn void supervise(void) {
     setsid();
     prctl(PR_SET_NAME, "selfheal-superv");
-    // What the engine has open must close when the engine closes it: pipes that others read, locks, ports.
-    if (socket != engine_socket) dup2(socket, engine_socket);
-    closefrom(engine_socket + 1);
     fcntl(engine_socket, F_SETFD, FD_CLOEXEC);
     int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
     for (int descriptor = 0; descriptor < 3; descriptor++) dup2(nowhere, descriptor);
@@ -507,33 +505,61 @@ static _Noreturn void supervise(int socket) {
     _exit(0);
 }
 
-static char **own_variables(const char *texts, size_t size) {
+/// The only argument of a process that is started as a supervisor.
+static char supervisor_name[] = "selfheal-supervisor";
+
+/// Turns the re-executed program into the supervisor, before `main` and before any thread exists.
+///
+/// As a constructor it works in every program that links this target, test binaries included. glibc passes the arguments to constructors.
+__attribute__((constructor)) static void enter_supervisor(int count, char **arguments) {
+    if (count != 1 || strcmp(arguments[0], supervisor_name) != 0) return;
+    // The second process is not the engine's child, so the engine never has to wait for it.
+    pid_t process = fork();
+    if (process == 0) supervise();
+    _exit(process < 0);
+}
+
+/// Re-executes this program with `socket` as the engine's socket, and returns 0 or an error number.
+static int spawn_supervisor(pid_t *process, int socket, const char *variables, size_t size) {
     uint32_t count = 0;
-    for (size_t index = 0; index < size; index++) count += texts[index] == 0;
-    char **room = calloc(count + 1, sizeof *room), *text = (char *)texts;
-    return room ? list(&text, text + size, count, room) : NULL;
+    for (size_t index = 0; index < size; index++) count += variables[index] == 0;
+    char **environment = calloc(count + 1, sizeof *environment), *text = (char *)variables;
+    if (!environment) return ENOMEM;
+    list(&text, text + size, count, environment);
+    posix_spawn_file_actions_t actions;
+    posix_spawn_file_actions_init(&actions);
+    posix_spawnattr_t attributes;
+    posix_spawnattr_init(&attributes);
+    // A Ctrl-C at the engine's terminal must not reach it.
+    int error = posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+    if (!error) error = posix_spawn_file_actions_adddup2(&actions, socket, engine_socket);
+    // The engine's pipes, locks and ports must close when the engine closes them.
+    if (!error) error = posix_spawn_file_actions_addclosefrom_np(&actions, engine_socket + 1);
+    // This path names the running program even after an upgrade has replaced its file.
+    char *arguments[] = {supervisor_name, NULL};
+    if (!error) error = posix_spawn(process, "/proc/self/exe", &actions, &attributes, arguments, environment);
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&actions);
+    free(environment);
+    return error;
 }
 
 int supervisor_start(const char *variables, size_t size) {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0) return -1;
-    pid_t process = fork();
-    if (process == 0) {
-        // Not our caller's child: it would have to wait for us, and has other children to wait for.
-        pid_t self = fork();
-        if (self != 0) _exit(self < 0);
-        environ = own_variables(variables, size);
-        if (environ) supervise(pair[1]);
-        _exit(1);
-    }
-    int reason = errno, status = 0;
+    pid_t process;
+    int error = spawn_supervisor(&process, pair[1], variables, size);
     close(pair[1]);
-    pid_t fetched = process;
-    while (process > 0 && (fetched = waitpid(process, &status, 0)) < 0 && errno == EINTR) continue;
-    // Where whoever started us has us ignore the deaths of children, nobody knows; a socket that closes tells as well.
-    if (process > 0 && (fetched == process ? status == 0 : errno == ECHILD)) return pair[0];
+    if (!error) {
+        int status = 0;
+        pid_t waited;
+        while ((waited = waitpid(process, &status, 0)) < 0 && errno == EINTR) continue;
+        // If SIGCHLD is ignored there is no status, and a failure shows as a closed socket.
+        if (waited == process ? status == 0 : errno == ECHILD) return pair[0];
+        error = EAGAIN;
+    }
     close(pair[0]);
-    errno = process < 0 ? reason : EAGAIN;
+    errno = error;
     return -1;
 }
 

@@ -8,9 +8,8 @@
 ///        ◀───news───        │ writes `pid`, `stop`, `stuck` and `status` into the receipt
 /// ```
 ///
-/// It is a fork of the engine that goes on in C alone. Where there were threads, a lock that one of them held is never let go of in the fork, except
-/// those that the C library sets right itself (`malloc`), and a language with a runtime does not promise to take no other. The receipts that it
-/// writes are those of the shell programs in CommandReceipts, which ask about them, attach to them, stop and sweep them as on any other host.
+/// The engine re-executes its own program, and a constructor turns that process into the supervisor before the Swift runtime starts. It writes
+/// the same receipts as the shell programs in CommandReceipts, which query, attach to, stop and sweep them as on any other host.
 #pragma once
 #include <stddef.h>
 #include <stdint.h>
