@@ -240,7 +240,9 @@ final class GroupCommitter: Sendable {
                 group += self.latecomers(to: group, until: end)
             }
             self.inbox.withLock { $0.unanswered = [] }
+            #if DEBUG
             try self.faults.beforeCommit?()
+            #endif
             try PreparedWrite("COMMIT", in: database).execute()
             return refusals
         } catch {
@@ -298,7 +300,7 @@ extension GroupCommitter.Inbox {
     }
 }
 
-/// Where a test makes the disk fail; production uses the empty value.
+/// Disk failures that tests inject; release builds never call the hook or apply the limit.
 package struct StoreFaults: Sendable {
     /// Called inside every transaction, right before it is committed; what it throws counts as a failed write.
     package var beforeCommit: (@Sendable () throws -> Void)?

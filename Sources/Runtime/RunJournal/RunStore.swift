@@ -75,7 +75,11 @@ package final class RunStore: Sendable {
         let lock = try EngineLock(folder)
         try folder.createDatabase()
         do {
+            #if DEBUG
             let database = try Connection.writing(to: folder.database, pageLimit: faults.pageLimit)
+            #else
+            let database = try Connection.writing(to: folder.database, pageLimit: nil)
+            #endif
             let term = try database.write { try StoreSchema.startTerm($0) }
             return RunStore(
                 folder,

@@ -331,10 +331,13 @@ package final class Engine: Sendable {
         probes.secrets = probes.secrets.limited(to: binding)
         secrets.configured = probes.secrets
         let requests = CurlRequestRunner(transfer: self.transfer, inventory: binding.inventory, secrets: probes.secrets)
+        #if DEBUG
+        let log = CrashingLog.around(log)
+        #endif
         let driver = RunDriver(
             binding: binding,
             world: RunDriver.World(
-                log: CrashSeam.around(log),
+                log: log,
                 commands: GuardedCommands(base: commands, guardRails: guardRails),
                 requests: GuardedRequests(base: requests, guardRails: guardRails),
                 probes: probes,

@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+#if DEBUG
 import Glibc
 import RunCore
 import RunPorts
 import RunVocabulary
 
-/// Ends this very process right after a record is durable, and before anything follows from it.
+/// Kills this process right after a given record is durable, before any of its effects start.
 ///
-/// For the test that kills the engine after each record of a real run: from outside nobody can hit that moment. Nothing but the
-/// environment variable ``variable`` brings it in.
-struct CrashSeam: RunLog {
+/// The crash tests select the record with ``variable``. Release builds do not contain this type.
+struct CrashingLog: RunLog {
     static let variable = "SELFHEAL_CRASH_AFTER_RECORD"
 
     private let log: any RunLog
@@ -21,7 +21,7 @@ struct CrashSeam: RunLog {
         guard let text = getenv(Self.variable), let record = Int64(String(cString: text)) else {
             return log
         }
-        return CrashSeam(log: log, record: record)
+        return CrashingLog(log: log, record: record)
     }
 
     func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
@@ -31,3 +31,4 @@ struct CrashSeam: RunLog {
         }
     }
 }
+#endif
