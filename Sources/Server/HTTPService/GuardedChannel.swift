@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPTypes
+import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
@@ -21,15 +22,14 @@ struct GuardedChannel: HTTPChannelHandler {
     private let hooks: HTTPHooks
     private let connections: OpenConnections
 
-    init(limits: HTTPLimits, hooks: HTTPHooks, connections: OpenConnections, handler: @escaping HTTPServer.Handler) {
+    init(limits: HTTPLimits, hooks: HTTPHooks, connections: OpenConnections, routes: RouteTable, logger: Logger) {
         self.limits = limits
         self.hooks = hooks
         self.connections = connections
-        self.responder = { request, writer, _ in
-            let answer = await handler(try await Self.read(request))
-            // An answer to HEAD has the head alone.
-            let body = request.method == .head ? [] : answer.body
-            try await writer.write(response: answer.head, body: ResponseBody(byteBuffer: ByteBuffer(bytes: body)))
+        self.responder = { request, writer, channel in
+            let source = ApplicationRequestContextSource(channel: channel, logger: logger)
+            let response = try await routes.respond(to: request, from: source)
+            try await writer.write(response: response.head, body: response.body)
         }
     }
 
@@ -64,32 +64,6 @@ struct GuardedChannel: HTTPChannelHandler {
 
     func handle(value: PendingClient, logger: Logger) async {
         await self.handleHTTP(asyncChannel: value.take(), logger: logger)
-    }
-
-    private static func read(_ request: Request) async throws -> HTTPRequest {
-        // The guard has the whole body already, and has enforced its limit.
-        let body = try await request.body.collect(upTo: .max)
-        let path = request.head.path ?? "/"
-        return HTTPRequest(
-            method: request.method.rawValue,
-            path: String(path.prefix { $0 != "?" }),
-            headers: request.headers.map { HTTPHeader($0.name.canonicalName, $0.value) },
-            body: Array(body.readableBytesView)
-        )
-    }
-}
-
-extension HTTPAnswer {
-    fileprivate var head: HTTPResponse {
-        var head = HTTPResponse(status: HTTPResponse.Status(code: self.status))
-        head.headerFields[.contentType] = self.contentType
-        head.headerFields[.contentLength] = String(self.body.count)
-        for header in self.headers {
-            if let name = HTTPField.Name(header.name) {
-                head.headerFields.append(HTTPField(name: name, value: header.value))
-            }
-        }
-        return head
     }
 }
 

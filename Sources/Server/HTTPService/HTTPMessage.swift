@@ -8,6 +8,8 @@ package struct HTTPRequest: Hashable, Sendable {
     /// In the order in which they came; names in small letters.
     package var headers: [HTTPHeader]
     package var body: [UInt8]
+    /// The values of the `{name}` parts of the route's path.
+    package var parameters: [String: String] = [:]
 
     package init(method: String, path: String, headers: [HTTPHeader] = [], body: [UInt8] = []) {
         self.method = method

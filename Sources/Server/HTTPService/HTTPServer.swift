@@ -61,7 +61,8 @@ package final class HTTPServer: Sendable {
         port: Int,
         limits: HTTPLimits = HTTPLimits(),
         hooks: HTTPHooks = HTTPHooks(),
-        handler: @escaping Handler
+        routes: [HTTPRoute] = [],
+        fallback: @escaping Handler
     ) async throws(HTTPServerError) -> HTTPServer {
         guard (try? SocketAddress(ipAddress: address, port: port)) != nil else {
             throw HTTPServerError(description: "'\(address)' is not an IP address, such as 127.0.0.1 or ::")
@@ -71,7 +72,13 @@ package final class HTTPServer: Sendable {
         let connections = OpenConnections(places: limits.connections)
         let started = Self.loops.next().makePromise(of: (port: Int, closed: EventLoopFuture<Void>).self)
         let server = Server(
-            childChannelSetup: GuardedChannel(limits: limits, hooks: hooks, connections: connections, handler: handler),
+            childChannelSetup: GuardedChannel(
+                limits: limits,
+                hooks: hooks,
+                connections: connections,
+                routes: RouteTable(routes, hooks: hooks, fallback: fallback),
+                logger: silence
+            ),
             configuration: ServerConfiguration(
                 address: .hostname(address, port: port),
                 backlog: Self.backlog,

@@ -34,7 +34,9 @@ extension Daemon {
         _ port: Int,
         _ desk: HTTPRoutes
     ) async throws(HTTPServerError) -> HTTPServer {
-        try await HTTPServer.start(address: address, port: port, hooks: desk.hooks) { await desk.answer($0) }
+        try await HTTPServer.start(address: address, port: port, hooks: desk.hooks, routes: desk.table) {
+            desk.notFound($0)
+        }
     }
 
     /// The first pause before the port is opened again, and the longest: each is twice the one before.

@@ -60,9 +60,7 @@ extension HTTPRoutes {
 }
 
 extension HTTPRequest {
-    /// Whether the path takes Alertmanager's format; Prometheus and vmalert append `/api/v2/alerts` to their URL.
     var isForAlertmanager: Bool {
-        ["alertmanager", "api/v2/alerts", "alertmanager/api/v2/alerts"]
-            .contains(self.path.split(separator: "/").joined(separator: "/"))
+        HTTPRoutes.alertPaths.contains("/" + self.path.split(separator: "/").joined(separator: "/"))
     }
 }

@@ -38,36 +38,21 @@ struct HTTPRoutes: Sendable {
         self.engine.configuration.http
     }
 
-    func answer(_ request: HTTPRequest) async -> HTTPAnswer {
-        let parts = request.path.split(separator: "/", omittingEmptySubsequences: true)
-        let looks = ["GET", "HEAD"]
-        guard !request.isForAlertmanager else {
-            return await self.answer(request, by: ["POST"]) { await self.alertmanager(request) }
-        }
-        switch (parts.first.map(String.init), parts.count) {
-        case ("metrics", 1): return await self.answer(request, by: looks) { await self.metricsPage() }
-        case ("health", 1): return await self.answer(request, by: looks) { self.health() }
-        case ("ready", 1): return await self.answer(request, by: looks) { self.readiness() }
-        case ("webhooks", 2):
-            return await self.answer(request, by: ["POST"]) { await self.webhook(String(parts[1]), request) }
-        default:
-            let routes =
-                "not found; available paths: /metrics, /health, /ready, /alertmanager, /api/v2/alerts and "
-                + "/webhooks/NAME\n"
-            return self.refused(request, HTTPAnswer(404, routes))
-        }
+    /// The paths that take Alertmanager's format; Prometheus and vmalert append `/api/v2/alerts` to their URL.
+    static let alertPaths: [String] = ["/alertmanager", "/api/v2/alerts", "/alertmanager/api/v2/alerts"]
+
+    var table: [HTTPRoute] {
+        [
+            HTTPRoute(["GET", "HEAD"], "/metrics") { _ in await self.metricsPage() },
+            HTTPRoute(["GET", "HEAD"], "/health") { _ in self.health() },
+            HTTPRoute(["GET", "HEAD"], "/ready") { _ in self.readiness() },
+            HTTPRoute(["POST"], "/webhooks/{name}") { await self.webhook($0.parameters["name"] ?? "", $0) },
+        ] + Self.alertPaths.map { HTTPRoute(["POST"], $0) { await self.alertmanager($0) } }
     }
 
-    private func answer(
-        _ request: HTTPRequest,
-        by methods: [String],
-        _ body: () async -> HTTPAnswer
-    ) async -> HTTPAnswer {
-        guard methods.contains(request.method) else {
-            let allowed = HTTPHeader("Allow", methods.joined(separator: ", "))
-            return self.refused(request, HTTPAnswer(405, "method not allowed; use \(methods[0])\n", headers: [allowed]))
-        }
-        return await body()
+    func notFound(_ request: HTTPRequest) -> HTTPAnswer {
+        let routes = "/metrics, /health, /ready, /alertmanager, /api/v2/alerts and /webhooks/NAME"
+        return self.refused(request, HTTPAnswer(404, "not found; available paths: \(routes)\n"))
     }
 
     // MARK: How we are
