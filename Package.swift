@@ -127,10 +127,7 @@ let package = Package(
         ),
         module(
             "Language/RunbookEditor",
-            [
-                "CELExpressions", "KeyTables", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
-                "RunbookYAML",
-            ]
+            ["CELExpressions", "KeyTables", "RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]
         ),
         module("Language/LanguageServer", ["RunVocabulary", "RunbookEditor", "RunbookLanguage", "RunbookSource"]),
 
@@ -172,7 +169,7 @@ let package = Package(
         module(
             "Runtime/SelfhealDaemon",
             [
-                "HTTPService", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
                 "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
@@ -233,11 +230,11 @@ let package = Package(
             "CLI/selfheal",
             [
                 "ArgumentParser", "CELExpressions", "CLinux", "CPages", "CurlTransfer", "Doctor", "DoctorChecks",
-                "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Monitoring",
-                "Notifications", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
-                "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource",
-                "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon",
-                "SelfhealEngine", "Subprocess", "SystemIO",
+                "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Logging",
+                "Monitoring", "Notifications", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay",
+                "RunSimulator", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "Subprocess", "SystemIO",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -275,8 +272,8 @@ let package = Package(
         executable(
             "Benchmarks/WatchBenchmark",
             [
-                "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
-                "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine",
+                "Logging", "Monitoring", "ProbeZooKeeper", "Probes", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SystemIO",
             ]
         ),
         cExecutable("Benchmarks/ProbeFloor"),
@@ -411,8 +408,8 @@ let package = Package(
         tests(
             "SchemaTests",
             [
-                "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
+                "KeyTables", "RunSimulator", "RunVocabulary", "RunbookCompiler", "RunbookLanguage", "RunbookSource",
+                "RunbookTesting", "RunbookYAML", "SelfhealConfiguration", "TestSupport",
             ]
         ),
         tests(
@@ -425,9 +422,9 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
-                "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "TestSupport",
+                "CELExpressions", "Logging", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan",
+                "RunPorts", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration",
+                "SelfhealDaemon", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests(

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import Logging
 import Monitoring
 import ProbeZooKeeper
 import Probes
@@ -15,6 +16,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// Measures what looking at a cluster costs: the real daemon over a store of its own, with its schedule, its tasks, its opinions of nodes and its
 /// metrics, and the real prober.
@@ -55,7 +57,7 @@ enum WatchBenchmark {
             engine: engine,
             runbooks: [],
             surroundings: Daemon.Dependencies(
-                log: { _ in },
+                logger: Logger(clock: engine.clock) { _ in },
                 observer: { _ in Nobody() },
                 nextRun: { "none" },
                 monitors: looker

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
+import Logging
 import RunCore
 import RunPlan
 import RunPorts
@@ -13,6 +14,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// A daemon in this process, over a store of its own and on a port that the system chose.
 final class Service: Sendable {
@@ -156,7 +158,7 @@ final class Service: Sendable {
             engine: engine,
             runbooks: [try Self.runbook(folder, triggers: triggers, body: body)],
             surroundings: Daemon.Dependencies(
-                log: { entry in journal.lines.withLock { $0.append(entry) } },
+                logger: Logger(clock: engine.clock) { entry in journal.lines.withLock { $0.append(entry) } },
                 observer: { _ in Silent() },
                 nextRun: {
                     let number = names.withLock { count in

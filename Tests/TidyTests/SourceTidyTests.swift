@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test func `the library for HTTP is imported by one module, for itself alone`() throws {
-        let library = /^\s*(\w+ )*import (\w+ )?(Hummingbird|NIO|HTTPTypes\b|Logging\b)/
+        let library = /^\s*(\w+ )*import (\w+ )?(Hummingbird|NIO|HTTPTypes\b)/
         for folder in ["Sources", "Tests", "Benchmarks"] {
             for file in try Repository.swiftFiles(under: folder) {
                 for (number, line) in file.lines where line.contains("import ") && line.contains(library) {

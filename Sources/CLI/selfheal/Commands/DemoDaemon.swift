@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import Logging
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -9,6 +10,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 /// The daemon of `selfheal serve`, in this process, for as long as one healing takes.
 ///
@@ -44,7 +46,7 @@ final class DemoDaemon: Sendable {
             engine: engine,
             runbooks: [runbook],
             surroundings: Daemon.Dependencies(
-                log: { entry in
+                logger: Logger(clock: engine.clock) { entry in
                     Terminal.say("[watch] \(entry.message.printable)")
                     continuation.yield(entry)
                 },

@@ -4,6 +4,7 @@
 import ArgumentParser
 import Dispatch
 import Glibc
+import Logging
 import Monitoring
 import RunCore
 import RunPlan
@@ -14,6 +15,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
+import SystemIO
 
 struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -74,7 +76,7 @@ struct Serve: AsyncParsableCommand {
             engine: engine,
             runbooks: runbooks,
             surroundings: Daemon.Dependencies(
-                log: { log.add($0) },
+                logger: Logger(clock: engine.clock) { log.add($0) },
                 observer: { ServiceObserver(run: $0, log: log) },
                 nextRun: { RunNaming.fresh() },
                 manager: manager,

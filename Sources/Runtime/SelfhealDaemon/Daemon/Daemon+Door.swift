@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPService
+import Logging
 import Monitoring
 import RunPlan
 import RunVocabulary

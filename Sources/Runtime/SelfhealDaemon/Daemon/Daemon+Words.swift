@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import Logging
 import Monitoring
 import RunPlan
 import RunVocabulary
@@ -65,7 +66,7 @@ extension Daemon {
         switch note {
         case .health(let node, let health, let problem):
             let why = problem.isEmpty ? "" : ": \(problem)"
-            let level: LogEntry.Level = health == .up ? .info : .warning
+            let level: Logger.Level = health == .up ? .info : .warning
             self.log(level, "health", "\(node) \(health.text)\(why)", [JSONMember("node", .string(node.text))])
         case .blind(let unseen, let all):
             self.log(.error, "blind", "\(unseen) of \(all) nodes are unreachable; no run will start")
@@ -104,7 +105,7 @@ extension Daemon {
         [JSONMember("run", .string(run))]
     }
 
-    func log(_ level: LogEntry.Level, _ event: String, _ message: String, _ subject: [JSONMember] = []) {
-        self.surroundings.log(LogEntry(at: self.now, level: level, event: event, message: message, about: subject))
+    func log(_ level: Logger.Level, _ event: String, _ message: String, _ subject: [JSONMember] = []) {
+        self.surroundings.logger.log(level, event: event, message, fields: subject)
     }
 }

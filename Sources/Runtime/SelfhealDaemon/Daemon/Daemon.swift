@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HTTPService
+package import Logging
 import Monitoring
 import RunCore
 import RunJournal
@@ -19,8 +20,7 @@ import SystemIO
 /// ends: runs are in the store, and the next daemon takes them up where their journals end.
 package struct Daemon: Sendable {
     package struct Dependencies: Sendable {
-        /// Must not wait.
-        package var log: @Sendable (LogEntry) -> Void
+        package var logger: Logger
         /// Who looks on while a run is driven.
         package var observer: @Sendable (RunID) -> any RunObserver
         package var nextRun: @Sendable () -> RunID
@@ -33,7 +33,7 @@ package struct Daemon: Sendable {
         package var giveUp: @Sendable (_ reason: String) -> Void
 
         package init(
-            log: @escaping @Sendable (LogEntry) -> Void,
+            logger: Logger,
             observer: @escaping @Sendable (RunID) -> any RunObserver,
             nextRun: @escaping @Sendable () -> RunID,
             manager: SystemdNotifier = SystemdNotifier(environment: [:], process: 0),
@@ -41,7 +41,7 @@ package struct Daemon: Sendable {
             monitors: (any ProbeRunner)? = nil,
             giveUp: @escaping @Sendable (_ reason: String) -> Void = { _ in }
         ) {
-            self.log = log
+            self.logger = logger
             self.observer = observer
             self.nextRun = nextRun
             self.manager = manager
@@ -418,7 +418,7 @@ package struct Daemon: Sendable {
             default: break
             }
         case .decided(let decision):
-            let level: LogEntry.Level = decision.kind == .quiet || decision.kind == .holding ? .info : .warning
+            let level: Logger.Level = decision.kind == .quiet || decision.kind == .holding ? .info : .warning
             self.log(
                 level,
                 "decision",
