@@ -155,21 +155,22 @@ let package = Package(
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
 
         // Runtime: journals events and starts effects.
+        module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
-        module("Runtime/RunJournal", ["GRDB", "GRDBSQLite"]),
+        module("Runtime/SQLiteStorage", ["GRDB", "GRDBSQLite", "RunStorage"]),
         module(
             "Runtime/SelfhealEngine",
             [
                 "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands", "LiveProbes",
-                "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
-                "RunVocabulary", "RunbookSource", "SSHClient", "SelfhealConfiguration", "SystemIO",
+                "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
+                "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan", "RunPorts",
+                "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts", "RunStorage",
                 "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
@@ -191,8 +192,8 @@ let package = Package(
         module(
             "Adapters/Commands/HostCommands",
             [
-                "CSupervisor", "CommandReceipts", "Doctor", "RunCore", "RunJournal", "RunPlan", "RunPorts",
-                "RunVocabulary", "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
+                "CSupervisor", "CommandReceipts", "Doctor", "RunCore", "RunPlan", "RunPorts", "RunVocabulary",
+                "SSHClient", "SecretSources", "Subprocess", "SystemIO", "SystemPackage",
             ]
         ),
         wrapper("Adapters/Probes/Probes", ["CLinux", "RunVocabulary", "SystemIO"]),
@@ -206,9 +207,9 @@ let package = Package(
                 "SSHClient", "SecretSources", "SystemIO",
             ]
         ),
-        module("Adapters/Doctor/Doctor", ["RunVocabulary"]),
+        module("Adapters/Doctor", ["RunVocabulary"]),
         module(
-            "Adapters/Doctor/DoctorChecks",
+            "Adapters/DoctorChecks",
             [
                 "Doctor", "LiveProbes", "ProbeZooKeeper", "Probes", "RunPlan", "RunVocabulary", "SecretSources",
                 "Subprocess", "SystemPackage",
@@ -231,9 +232,9 @@ let package = Package(
             [
                 "ArgumentParser", "CELExpressions", "CLinux", "CPages", "CurlTransfer", "Doctor", "DoctorChecks",
                 "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Logging",
-                "Monitoring", "Notifications", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunReplay",
-                "RunSimulator", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML", "SSHClient", "SelfhealConfiguration",
+                "Monitoring", "Notifications", "Probes", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
+                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
+                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
                 "SelfhealDaemon", "SelfhealEngine", "Subprocess", "SystemIO",
             ]
         ),
@@ -252,8 +253,9 @@ let package = Package(
         executable(
             "Benchmarks/EngineBenchmark",
             [
-                "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunJournal", "RunPlan", "RunPorts",
-                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SSHClient", "SelfhealEngine", "SystemIO",
+                "HostCommands", "LiveProbes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
+                "RunVocabulary", "RunbookCompiler", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealEngine",
+                "SystemIO",
             ]
         ),
         executable(
@@ -297,8 +299,8 @@ let package = Package(
             "AdapterTests",
             [
                 "CELExpressions", "CommandReceipts", "CurlTransfer", "Doctor", "DoctorChecks", "HTTPRequests",
-                "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunJournal", "RunPlan", "RunPorts",
-                "RunVocabulary", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
+                "HostCommands", "LabBrokers", "LiveProbes", "Probes", "RunCore", "RunPlan", "RunPorts", "RunStorage",
+                "RunVocabulary", "SQLiteStorage", "SSHClient", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests("CELExpressionsTests", ["CELExpressions"]),
@@ -310,8 +312,8 @@ let package = Package(
         tests(
             "CompatibilityTests",
             [
-                "Monitoring", "RunCore", "RunJournal", "RunPlan", "RunTestSupport", "RunVocabulary", "SelfhealEngine",
-                "selfheal",
+                "Monitoring", "RunCore", "RunPlan", "RunStorage", "RunTestSupport", "RunVocabulary", "SQLiteStorage",
+                "SelfhealEngine", "selfheal",
             ],
             exclude: ["Fixtures"]
         ),
@@ -359,7 +361,7 @@ let package = Package(
             "RunExecutorTests",
             ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
         ),
-        tests("RunJournalTests", ["RunJournal"]),
+        tests("SQLiteStorageTests", ["RunStorage", "SQLiteStorage"]),
         tests("RunPlanTests", ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource"]),
         tests("RunReplayTests", ["RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]),
         tests(
@@ -422,17 +424,17 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "Logging", "Monitoring", "Notifications", "RunCore", "RunJournal", "RunPlan",
-                "RunPorts", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "SystemIO", "TestSupport",
+                "CELExpressions", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
+                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests(
             "SelfhealEngineTests",
             [
-                "ControlSocket", "Monitoring", "RunCore", "RunJournal", "RunPlan", "RunPorts", "RunTestSupport",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
-                "TestSupport",
+                "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport",
+                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
+                "SelfhealEngine", "SystemIO", "TestSupport",
             ]
         ),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),

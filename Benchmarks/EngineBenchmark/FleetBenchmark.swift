@@ -6,10 +6,11 @@ import HostCommands
 import LiveProbes
 import RunCore
 import RunExecutor
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SSHClient
 import SelfhealEngine
 import Synchronization
@@ -269,7 +270,7 @@ struct RunOnFleet {
             GeneratedRunbook.fleet(steps: self.benchmark.repetitions, atOnce: self.benchmark.nodes.count)
         )
         let clock = SystemWallClock()
-        let store = try RunStore.open(folder: "\(self.folder)/store", mode: .engine)
+        let store = try SQLiteStore.open(folder: "\(self.folder)/store", mode: .engine)
         let inventory = Inventory(clusterName: "fleet", clusterID: "", nodes: self.benchmark.nodes, services: [])
         let binding = RunBinding(
             run: RunID("fleet-\(getpid())"),

@@ -4,10 +4,11 @@
 import Glibc
 import RunCore
 import RunExecutor
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealEngine
 import SystemIO
 
@@ -38,7 +39,7 @@ struct StepsBenchmark {
         let folder = folder ?? "/tmp/selfheal-benchmark-\(getpid())"
         defer { Self.removeStore(in: folder) }
         Self.removeStore(in: folder)
-        let store = try RunStore.open(folder: folder, mode: .engine)
+        let store = try SQLiteStore.open(folder: folder, mode: .engine)
         try await self.carryOut("warm-up", in: store)
         let measurement = Measurement.begin()
         try await withThrowingTaskGroup { group in
@@ -53,7 +54,7 @@ struct StepsBenchmark {
         return figures
     }
 
-    private func carryOut(_ name: String, in store: RunStore) async throws {
+    private func carryOut(_ name: String, in store: SQLiteStore) async throws {
         let clock = SystemWallClock()
         let binding = RunBinding(
             run: RunID(name),

@@ -3,9 +3,10 @@
 
 import Glibc
 import RunCore
-import RunJournal
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealEngine
 import Synchronization
 import Testing
@@ -13,9 +14,9 @@ import Testing
 @Suite struct StoreLogTests {
     private static let run: RunID = "20261121-034210-test"
 
-    private static func withStore(_ body: (RunStore) async throws -> Void) async throws {
+    private static func withStore(_ body: (SQLiteStore) async throws -> Void) async throws {
         let folder = "/tmp/selfheal-store-log-\(getpid())-\(UInt32.random(in: 0 ... .max))"
-        let store = try RunStore.open(folder: folder, mode: .engine)
+        let store = try SQLiteStore.open(folder: folder, mode: .engine)
         try await store.createRun(
             RunRow(
                 summary: RunSummary(
@@ -92,7 +93,7 @@ import Testing
             let founding = StoreLog.NewRun(
                 row: row,
                 alert: nil,
-                settings: [StoreSetting(key: "\(RunStore.settingsPrefix(of: run.text))here", value: "known")],
+                settings: [StoreSetting(key: "\(StoreSetting.prefix(ofRun: run.text))here", value: "known")],
                 isDone: { founded.withLock { $0 += 1 } }
             )
             let log = StoreLog(store: store, founding: founding)

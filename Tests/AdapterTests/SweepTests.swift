@@ -5,10 +5,11 @@ import CommandReceipts
 import Foundation
 import HostCommands
 import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SSHClient
 import SelfhealEngine
 import Synchronization
@@ -35,7 +36,7 @@ import Testing
     private final class Place {
         let folder: String
         let home: String
-        let store: RunStore
+        let store: SQLiteStore
         let calendar = Calendar()
         /// Nothing for this machine.
         let node: Node?
@@ -45,7 +46,7 @@ import Testing
             self.folder = "/tmp/selfheal-sweep-\(UUID().uuidString.prefix(8))"
             self.home = "\(self.folder)/home"
             try FileManager.default.createDirectory(atPath: self.home, withIntermediateDirectories: true)
-            self.store = try RunStore.open(folder: "\(self.folder)/store", mode: .engine)
+            self.store = try SQLiteStore.open(folder: "\(self.folder)/store", mode: .engine)
             guard overSSH else {
                 self.node = nil
                 self.server = nil

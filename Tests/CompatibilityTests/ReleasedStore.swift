@@ -3,9 +3,10 @@
 
 import Foundation
 import RunCore
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealEngine
 import Testing
 
@@ -77,8 +78,8 @@ final class ReleasedStore: Sendable {
         return outcome
     }
 
-    func withStore<Value>(_ body: (RunStore) async throws -> Value) async throws -> Value {
-        let store = try RunStore.open(folder: "\(self.directory)/store", mode: .engine)
+    func withStore<Value>(_ body: (SQLiteStore) async throws -> Value) async throws -> Value {
+        let store = try SQLiteStore.open(folder: "\(self.directory)/store", mode: .engine)
         do {
             let value = try await body(store)
             await store.close()

@@ -3,8 +3,8 @@
 
 import Monitoring
 import RunCore
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
 import SelfhealEngine
 import Testing

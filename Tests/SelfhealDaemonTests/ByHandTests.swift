@@ -3,8 +3,8 @@
 
 import Foundation
 import RunCore
-import RunJournal
 import RunPlan
+import RunStorage
 import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration

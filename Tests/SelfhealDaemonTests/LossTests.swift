@@ -5,8 +5,9 @@ import Foundation
 import Monitoring
 import Notifications
 import RunCore
-import RunJournal
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import TestSupport
@@ -128,7 +129,7 @@ import Testing
             in: folder
         )
         let run = try #require(try await service.engine.unfinished().first).id
-        let store = try RunStore.open(folder: "\(folder)/store", mode: .readOnly)
+        let store = try SQLiteStore.open(folder: "\(folder)/store", mode: .readOnly)
         #expect(try await store.records(of: run, from: 1).map(\.kind) == ["run.started", "notice.told"])
         await store.close()
         _ = try await Self.post(Self.alert("a", "resolved"), to: service)

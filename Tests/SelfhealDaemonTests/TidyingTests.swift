@@ -2,9 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Foundation
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import TestSupport
 import Testing
@@ -36,7 +37,7 @@ import Testing
 
     @Test func `old runs are forgotten when the daemon begins, and that is in the log`() async throws {
         let folder = try Service.folder()
-        let store = try RunStore.open(folder: "\(folder)/store", mode: .engine)
+        let store = try SQLiteStore.open(folder: "\(folder)/store", mode: .engine)
         for number in 1...3 {
             try await store.createRun(Self.run("old-\(number)", hasEnded: number != 2))
         }
@@ -44,7 +45,7 @@ import Testing
         let service = try await Service(folder, watch: "\nretention: { age: 7d }")
         #expect(try await service.logs("forgotten") == "pruned 2 runs according to 'retention': older than 7d")
         try await service.stop()
-        let left = try RunStore.open(folder: "\(folder)/store", mode: .readOnly)
+        let left = try SQLiteStore.open(folder: "\(folder)/store", mode: .readOnly)
         #expect(try await left.runs(.latest(10)).map(\.id) == ["old-2"])
         await left.close()
         try FileManager.default.removeItem(atPath: folder)

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Monitoring
-import RunJournal
 import RunPlan
+import RunStorage
 import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration

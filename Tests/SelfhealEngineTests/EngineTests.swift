@@ -3,10 +3,11 @@
 
 import Foundation
 import RunCore
-import RunJournal
 import RunPlan
+import RunStorage
 import RunTestSupport
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import Testing
@@ -101,7 +102,7 @@ import Testing
         await first.close()
         _ = driving
 
-        let store = try RunStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
+        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
         let next = Int64(try await store.records(of: "holder", from: 1).count) + 1
         let rubbish = JournalRecord(run: "holder", sequence: next, at: 1, kind: "rubbish", body: [1])
         try await store.append([rubbish], runUpdate: nil)

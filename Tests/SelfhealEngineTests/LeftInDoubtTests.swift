@@ -4,11 +4,12 @@
 import Foundation
 import Monitoring
 import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunTestSupport
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
@@ -46,14 +47,14 @@ import Testing
             _ = try machine.handle(event)
         }
         #expect(machine.outcome == .cancelled)
-        let store = try RunStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
+        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .engine)
         let status = RunStatus(of: machine, at: now)
         try await StoreLog(store: store).append(events, to: "run-1", from: 1, update: status)
         await store.close()
     }
 
     private func state(in fixture: Fixture) async throws -> String {
-        let store = try RunStore.open(folder: fixture.configuration.storeFolder, mode: .readOnly)
+        let store = try SQLiteStore.open(folder: fixture.configuration.storeFolder, mode: .readOnly)
         let run = try await store.run("run-1").summary
         await store.close()
         return "\(run.state) \(run.outcome ?? "")"

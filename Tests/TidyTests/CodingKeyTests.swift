@@ -94,7 +94,9 @@ import Testing
     /// The modules whose `Codable` types are stored.
     ///
     /// Those of other modules only travel between processes of one version.
-    private static let modules = ["RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunJournal", "Monitoring"]
+    private static let modules = [
+        "RunVocabulary", "RunPlan", "RunCore", "RunPorts", "RunStorage", "SQLiteStorage", "Monitoring",
+    ]
 
     private static func declarations(in file: Repository.File) -> [Declaration] {
         Declaration.all(in: file.lines.map(\.text), path: file.path).flatMap(\.withNested)

@@ -10,7 +10,7 @@ import Testing
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
-        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts",
+        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
     ]
 
     @Test(arguments: pure)

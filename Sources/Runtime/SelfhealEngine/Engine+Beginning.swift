@@ -3,9 +3,9 @@
 
 import HostCommands
 import Monitoring
-import RunJournal
 package import RunPlan
 package import RunPorts
+import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 
@@ -43,7 +43,7 @@ extension Engine {
         let founding = StoreLog.NewRun(
             row: try self.row(of: binding, source),
             alert: alert,
-            settings: pin.map { [$0.setting(of: binding.run)] } ?? [],
+            settings: try pin.map { [try $0.setting(of: binding.run)] } ?? [],
             isDone: founded
         )
         return try await self.stopping(binding.run) {

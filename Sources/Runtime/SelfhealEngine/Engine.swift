@@ -11,10 +11,11 @@ import Notifications
 import Probes
 import RunCore
 import RunExecutor
-package import RunJournal
 package import RunPlan
 package import RunPorts
+package import RunStorage
 package import RunVocabulary
+import SQLiteStorage
 import SSHClient
 package import SelfhealConfiguration
 import Synchronization
@@ -41,7 +42,7 @@ package final class Engine: Sendable {
     }
 
     private let settings: Mutex<Settings>
-    let store: RunStore
+    let store: any Store
     private let prober: SocketProber
     private let client: SSHClient
     private let transfer: CurlTransfer
@@ -95,7 +96,7 @@ package final class Engine: Sendable {
 
     private init(_ configuration: SelfhealConfiguration) throws(EngineError) {
         do {
-            self.store = try RunStore.open(folder: configuration.storeFolder, mode: .engine)
+            self.store = try SQLiteStore.open(folder: configuration.storeFolder, mode: .engine)
             try DescriptorLimit.raise(forNodes: configuration.inventory.nodes.count)
             self.prober = try SocketProber()
             self.client = try SSHClient()
@@ -184,7 +185,7 @@ package final class Engine: Sendable {
 
     /// Writes a new run down, with the alert that it answers if it answers one; nothing is done yet.
     package func create(_ binding: RunBinding, source: String, answering alert: Int64? = nil) async throws {
-        try await self.store.createRun(try self.row(of: binding, source), answering: alert)
+        try await self.store.createRun(try self.row(of: binding, source), first: [], answering: alert, settings: [])
         self.state.withLock { state in
             if state.fresh.count < Self.freshLimit {
                 state.fresh[binding.run] = binding
@@ -286,7 +287,7 @@ package final class Engine: Sendable {
         // Before the locks: a run that lacks a secret must hold up nobody.
         let secrets = try SecretReader.read(binding.secrets ?? [:])
         // A run that has begun holds its locks already. Nobody's word is taken while one waits that has not.
-        let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1)
+        let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
         var refusal: String?
         if isNew, !despiteDoubt {

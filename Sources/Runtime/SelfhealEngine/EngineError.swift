@@ -3,7 +3,7 @@
 
 import ControlSocket
 import RunCore
-import RunJournal
+import RunStorage
 
 /// Why the engine could not do what was asked; the message is for people.
 package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -22,14 +22,14 @@ final class ParserBox: Sendable {
     }
 }
 
-enum Nonce {
+package enum Nonce {
     /// 32 of them, so that five bits choose one.
     private static let letters = Array("abcdefghijkmnpqrstuvwxyz23456789".utf8)
     private static let length = 32
     private static let lettersOfWord = 8
 
     /// 160 bits, unguessable: a command's own output must not be able to pass for the wrapper's.
-    static func fresh() -> String {
+    package static func fresh() -> String {
         var generator = SystemRandomNumberGenerator()
         return String(unsafeUninitializedCapacity: Self.length) { text in
             for start in stride(from: 0, to: Self.length, by: Self.lettersOfWord) {

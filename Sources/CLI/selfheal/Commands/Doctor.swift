@@ -10,13 +10,15 @@ import HostCommands
 import LiveProbes
 import Probes
 import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
 import RunbookYAML
+import SQLiteStorage
 import SSHClient
 import SelfhealConfiguration
+import SelfhealEngine
 
 struct DoctorCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -124,7 +126,7 @@ struct DoctorCommand: AsyncParsableCommand {
             (.libssh, UpstreamVersion(of: SSHClient.libraryVersion)?.description, nil),
             (.libcurl, curl?.version, tls),
             (.libyaml, YAMLDocument.libraryVersion, nil),
-            (.sqlite, RunStore.libraryVersion, nil),
+            (.sqlite, SQLiteStore.libraryVersion, nil),
             (.openssl, openssl, nil),
         ]
         var findings: [LibraryFinding] = []

@@ -5,7 +5,8 @@ import ArgumentParser
 import CLinux
 import Glibc
 import LabCluster
-import RunJournal
+import RunStorage
+import SQLiteStorage
 
 struct Lab: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

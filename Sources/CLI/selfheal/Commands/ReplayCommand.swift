@@ -3,9 +3,9 @@
 
 import ArgumentParser
 import Glibc
-import RunJournal
 import RunPlan
 import RunReplay
+import RunStorage
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration

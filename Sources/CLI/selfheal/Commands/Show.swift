@@ -4,10 +4,11 @@
 import ArgumentParser
 import Glibc
 import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 import SystemIO
@@ -113,11 +114,11 @@ struct Show: AsyncParsableCommand {
 
 /// The store, opened to be read beside a running engine.
 struct JournalReader {
-    private let store: RunStore
+    private let store: any Store
 
     static func open(_ configuration: SelfhealConfiguration) throws -> JournalReader {
         do throws(StoreError) {
-            return JournalReader(store: try RunStore.open(folder: configuration.storeFolder, mode: .readOnly))
+            return JournalReader(store: try SQLiteStore.open(folder: configuration.storeFolder, mode: .readOnly))
         } catch {
             if case .noStore = error.code {
                 Terminal.say("there are no runs yet: \(configuration.storeFolder) has no store")
@@ -129,7 +130,7 @@ struct JournalReader {
     }
 
     /// Says in words what went wrong, and whose fault it is.
-    func reporting<Value: Sendable>(_ body: (RunStore) async throws -> Value) async throws -> Value {
+    func reporting<Value: Sendable>(_ body: (any Store) async throws -> Value) async throws -> Value {
         do {
             return try await body(self.store)
         } catch let error as StoreError {

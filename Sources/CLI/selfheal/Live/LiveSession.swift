@@ -5,8 +5,8 @@ import ArgumentParser
 import Dispatch
 import Glibc
 import RunCore
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine

@@ -3,9 +3,10 @@
 
 import Glibc
 import Monitoring
-import RunJournal
 import RunPorts
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
 
@@ -58,8 +59,8 @@ struct StoreState {
             + "'selfheal cancel \(run.id)'"
     }
 
-    private func read<Value: Sendable>(_ body: (RunStore) async throws -> Value) async -> Value? {
-        guard let store = try? RunStore.open(folder: self.configuration.storeFolder, mode: .readOnly) else {
+    private func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
+        guard let store = try? SQLiteStore.open(folder: self.configuration.storeFolder, mode: .readOnly) else {
             return nil
         }
         let value = try? await body(store)

@@ -3,7 +3,7 @@
 
 import Logging
 import Monitoring
-import RunJournal
+import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine

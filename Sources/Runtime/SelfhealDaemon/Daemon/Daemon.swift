@@ -5,9 +5,9 @@ import HTTPService
 package import Logging
 import Monitoring
 import RunCore
-import RunJournal
 package import RunPlan
 package import RunPorts
+import RunStorage
 package import RunVocabulary
 package import SelfhealConfiguration
 package import SelfhealEngine

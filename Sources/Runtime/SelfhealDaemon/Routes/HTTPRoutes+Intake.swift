@@ -3,8 +3,8 @@
 
 import HTTPService
 import Monitoring
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
 import SelfhealEngine
 import Synchronization

@@ -4,8 +4,9 @@
 import ControlSocket
 import Glibc
 import RunCore
-import RunJournal
+import RunStorage
 import RunVocabulary
+import SQLiteStorage
 package import SelfhealConfiguration
 
 /// Brings what an operator says to a run: through the engine that holds the store, or into the store when nobody does.
@@ -44,7 +45,7 @@ package struct OperatorClient: Sendable {
             return .refused(WatchRequest.nobodyWatches)
         }
         do {
-            let store = try RunStore.open(folder: self.configuration.storeFolder, mode: .engine)
+            let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
             let desk = FreezeService(
                 keeper: FreezeStore(store: store),
                 desk: OperatorService(configuration: self.configuration)
@@ -123,7 +124,7 @@ package struct OperatorClient: Sendable {
 
     private func sendToStore(_ request: OperatorRequest) async throws(EngineError) -> OperatorAnswer {
         do {
-            let store = try RunStore.open(folder: self.configuration.storeFolder, mode: .engine)
+            let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
             let run = RunID(try await store.findRun(request.run).id)
             let desk = OperatorService(configuration: self.configuration)
             var answer = try await desk.answer(

@@ -2,8 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
-package import RunJournal
-import RunVocabulary
+package import RunStorage
 import Synchronization
 
 /// Keeps a freeze in the store, where it outlives every engine.
@@ -15,20 +14,17 @@ package final class FreezeStore: Sendable {
         case known(Freeze?)
     }
 
-    private static let key = "freeze"
-
-    private let store: RunStore
+    private let store: any Store
     private let knowledge = Mutex(Knowledge.unread)
 
-    package init(store: RunStore) {
+    package init(store: any Store) {
         self.store = store
     }
 
     /// The freeze that holds, if one does.
     package func current() async throws -> Freeze? {
         if case .unread = self.knowledge.withLock({ $0 }) {
-            let text = try await self.store.setting(Self.key) ?? ""
-            let stored: Freeze? = text.isEmpty ? nil : try JSONDecoding.decode(from: JSON(parsing: text))
+            let stored = try await self.store.value(for: StateKeys.freeze)
             self.knowledge.withLock { knowledge in
                 // One that was kept meanwhile is newer.
                 if case .unread = knowledge {
@@ -46,7 +42,7 @@ package final class FreezeStore: Sendable {
 
     /// Makes a freeze, or its end, durable; it holds from then on.
     func keep(_ freeze: Freeze?) async throws {
-        try await self.store.setSetting(Self.key, to: freeze.map { try JSONEncoding.encode($0).text } ?? "")
+        try await self.store.set(StateKeys.freeze, to: freeze)
         self.knowledge.withLock { $0 = .known(freeze) }
     }
 }

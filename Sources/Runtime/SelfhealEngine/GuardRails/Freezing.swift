@@ -5,9 +5,9 @@ package import Monitoring
 import Notifications
 package import RunCore
 import RunExecutor
-import RunJournal
 package import RunPlan
 import RunPorts
+import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import Synchronization
@@ -180,46 +180,35 @@ extension Engine {
         await self.handle(of: run)?.submit { .triggerCleared(what: what, at: $0) } ?? false
     }
 
-    private static let watchedUntilKey = "watched_until"
-
     /// Until when somebody watched; nothing when nobody ever did.
     package func watchedUntil() async throws -> Instant? {
-        try await self.store.setting(Self.watchedUntilKey).flatMap { Int64($0) }.map { Instant(milliseconds: $0) }
+        try await self.store.value(for: StateKeys.watchedUntil).map { Instant(milliseconds: $0) }
     }
 
     package func setWatchedUntil(_ moment: Instant) async throws {
-        try await self.store.setSetting(Self.watchedUntilKey, to: "\(moment.milliseconds)")
+        try await self.store.set(StateKeys.watchedUntil, to: moment.milliseconds)
     }
-
-    private static let conditionsKey = "conditions"
 
     /// What an earlier watch knew of conditions; what cannot be read is begun anew.
     package func conditions() async throws -> [String: ConditionSnapshot] {
-        let text = try await self.store.setting(Self.conditionsKey) ?? ""
-        return (try? JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))) ?? [:]
+        try await self.store.value(for: StateKeys.conditions) ?? [:]
     }
 
     package func setConditions(_ memory: [String: ConditionSnapshot]) async throws {
-        try await self.store.setSetting(Self.conditionsKey, to: JSONEncoding.encode(memory).text)
-    }
-
-    private static func decisionsKey(_ runbook: String) -> String {
-        "decisions/\(runbook)"
+        try await self.store.set(StateKeys.conditions, to: memory)
     }
 
     /// What earlier watches decided last on these runbooks; what cannot be read is left out.
     package func decisions(on runbooks: [String]) async throws -> [String: [Decision]] {
         var decisions: [String: [Decision]] = [:]
         for runbook in runbooks {
-            if let text = try await self.store.setting(Self.decisionsKey(runbook)) {
-                decisions[runbook] = try? JSONDecoding.decode(from: JSON(parsing: Array(text.utf8)))
-            }
+            decisions[runbook] = try await self.store.value(for: StateKeys.decisions(on: runbook))
         }
         return decisions
     }
 
     package func setDecisions(_ decisions: [Decision], on runbook: String) async throws {
-        try await self.store.setSetting(Self.decisionsKey(runbook), to: JSONEncoding.encode(decisions).text)
+        try await self.store.set(StateKeys.decisions(on: runbook), to: decisions)
     }
 
     /// Who asks for a run that a trigger starts: nobody's login and nobody's name, since neither has a space.

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 import RunVocabulary
 
 /// Decides which run may begin, where runbooks say what they lock.
@@ -28,12 +28,12 @@ actor LockManager {
     /// Pause between two looks; a holder may end in another process than this.
     private static let pause = Duration.milliseconds(200)
 
-    private let store: RunStore
+    private let store: any Store
     private let now: @Sendable () -> Instant
     /// Runs that take their locks when people have agreed that they begin.
     private var asked: [RunID: [PlanLock]] = [:]
 
-    init(store: RunStore, now: @escaping @Sendable () -> Instant) {
+    init(store: any Store, now: @escaping @Sendable () -> Instant) {
         self.store = store
         self.now = now
     }
@@ -97,8 +97,8 @@ actor LockManager {
         }
         try await self.waitForTurn()
         defer { self.isBusy = false }
-        for lock in locks where try await self.store.setting(Self.key(lock)) == run.text {
-            try await self.store.setSetting(Self.key(lock), to: "")
+        for lock in locks where try await self.store.value(for: StateKeys.holder(of: lock)) == run.text {
+            try await self.store.set(StateKeys.holder(of: lock), to: nil)
         }
     }
 
@@ -121,13 +121,13 @@ actor LockManager {
             }
         }
         for lock in locks {
-            try await self.store.setSetting(Self.key(lock), to: run.text)
+            try await self.store.set(StateKeys.holder(of: lock), to: run.text)
         }
         return nil
     }
 
     private func holder(of lock: PlanLock) async throws -> RunID? {
-        guard let text = try await self.store.setting(Self.key(lock)), !text.isEmpty else {
+        guard let text = try await self.store.value(for: StateKeys.holder(of: lock)) else {
             return nil
         }
         do throws(StoreError) {
@@ -146,9 +146,5 @@ actor LockManager {
         let now = self.now().milliseconds
         let update = RunUpdate(run: run.text, state: state.rawValue, outcome: nil, updatedAt: now)
         try await self.store.append([], runUpdate: update)
-    }
-
-    private static func key(_ lock: PlanLock) -> String {
-        "lock/\(lock.name)"
     }
 }

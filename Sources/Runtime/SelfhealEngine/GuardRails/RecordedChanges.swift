@@ -3,8 +3,8 @@
 
 import Monitoring
 import RunCore
-package import RunJournal
 import RunPlan
+package import RunStorage
 package import RunVocabulary
 
 /// An act that may have changed the world, and when it began.
@@ -43,7 +43,7 @@ extension [BegunChange] {
     }
 }
 
-extension RunStore {
+extension Store {
     /// The time of each target's last change, from the journals of the runs that were active within the window.
     package func lastChanges(within window: Milliseconds, before now: Instant) async throws -> [NodeName: Instant] {
         let since = now.milliseconds - window.count

@@ -3,8 +3,8 @@
 
 package import Monitoring
 import RunCore
-package import RunJournal
 package import RunPlan
+package import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
@@ -27,7 +27,7 @@ extension Engine {
             }
         }
         guard let beforeFlush else {
-            return accepted(try await self.store.takeAlerts(rows))
+            return accepted(try await self.store.takeAlerts(rows, beforeFlush: nil))
         }
         return accepted(try await self.store.takeAlerts(rows) { beforeFlush(accepted($0)) })
     }
@@ -73,7 +73,10 @@ extension Engine {
             accepted.append(alert)
         }
         for start in stride(from: 0, to: upgraded.count, by: JournalLimits.recordsPerAppend) {
-            _ = try await self.store.takeAlerts(Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)))
+            _ = try await self.store.takeAlerts(
+                Array(upgraded[start...].prefix(JournalLimits.recordsPerAppend)),
+                beforeFlush: nil
+            )
         }
         return accepted
     }

@@ -1,8 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
 import Synchronization
 

@@ -2,8 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Monitoring
-import RunJournal
 import RunPlan
+import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
@@ -12,18 +12,12 @@ import SystemIO
 ///
 /// Of a list that was cut in half by accident every share, majority and quorum is another one, and what starts by itself would act on that.
 extension Engine {
-    private static let nodesKey = "watched_nodes"
-
     /// Freezes everything when many nodes are gone since the last time; a person who lifts that has looked.
     ///
     /// - Returns: the freeze, if this is a reason for it; one that was there has both reasons then.
     package func compareNodes() async throws -> Freeze? {
         let now = self.configuration.inventory.nodes.map(\.name.text)
-        let text = try await self.store.setting(Self.nodesKey) ?? ""
-        var before: [String] = []
-        if case .array(let names) = try? JSON(parsing: Array(text.utf8)) {
-            before = names.compactMap(\.stringValue)
-        }
+        let before = try await self.store.value(for: StateKeys.watchedNodes) ?? []
         guard now != before else {
             return nil
         }
@@ -36,7 +30,7 @@ extension Engine {
             try await self.freezes.keep(new)
             freeze = new
         }
-        try await self.store.setSetting(Self.nodesKey, to: JSON.array(now.map { .string($0) }).text)
+        try await self.store.set(StateKeys.watchedNodes, to: now)
         return freeze
     }
 }

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 package import RunVocabulary
 
 /// A run that has ended, and whose acts did not all come to an end that is known.

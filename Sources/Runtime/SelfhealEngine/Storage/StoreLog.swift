@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-package import RunJournal
 package import RunPlan
 package import RunPorts
+package import RunStorage
 package import RunVocabulary
 
 /// Keeps events in the store.
@@ -29,10 +29,10 @@ package struct StoreLog: RunLog {
         }
     }
 
-    private let store: RunStore
+    private let store: any Store
     private let founding: NewRun?
 
-    package init(store: RunStore, founding: NewRun? = nil) {
+    package init(store: any Store, founding: NewRun? = nil) {
         self.store = store
         self.founding = founding
     }
@@ -99,14 +99,18 @@ extension RunUpdate {
     }
 }
 
-extension RunStore {
+extension Store {
     /// The events of a run, from the first.
     ///
     /// - Throws: `StoreError`, or `ReplayError` naming the record that cannot be read.
     package func events(of run: RunID) async throws -> [RunEvent] {
         var events: [RunEvent] = []
         while true {
-            let records = try await self.records(of: run.text, from: Int64(events.count) + 1)
+            let records = try await self.records(
+                of: run.text,
+                from: Int64(events.count) + 1,
+                limit: JournalLimits.recordsPerRead
+            )
             guard !records.isEmpty else {
                 return events
             }

@@ -2,18 +2,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import RunCore
-import RunJournal
 import RunPlan
 import RunPorts
+import RunStorage
 package import RunVocabulary
 import SystemIO
 
 /// A run that no engine drives: its machine is its journal, replayed.
 package struct StoredRun: ReachableRun {
     package let id: RunID
-    private let store: RunStore
+    private let store: any Store
 
-    init(id: RunID, store: RunStore) {
+    init(id: RunID, store: any Store) {
         self.id = id
         self.store = store
     }

@@ -2,23 +2,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import HostCommands
-package import RunJournal
+package import RunStorage
 package import RunVocabulary
 
 /// What the store knows of runs, for those who sweep.
 package struct StoredSweeps: SweepRecords {
-    private let store: RunStore
+    private let store: any Store
 
-    package init(store: RunStore) {
+    package init(store: any Store) {
         self.store = store
     }
 
     package func lastSweep(at place: String) async throws -> Instant? {
-        try await self.store.setting(Self.key(place)).flatMap(Int64.init).map { Instant(milliseconds: $0) }
+        try await self.store.value(for: StateKeys.lastSweep(at: place)).map { Instant(milliseconds: $0) }
     }
 
     package func noteSweep(at place: String, _ moment: Instant) async throws {
-        try await self.store.setSetting(Self.key(place), to: "\(moment.milliseconds)")
+        try await self.store.set(StateKeys.lastSweep(at: place), to: moment.milliseconds)
     }
 
     /// A run that this store does not have has not ended for it: another copy of the store may be driving it.
@@ -37,13 +37,5 @@ package struct StoredSweeps: SweepRecords {
             }
         }
         return ended
-    }
-
-    private static func key(_ place: String) -> String {
-        let key = "swept at \(place)"
-        guard key.utf8.count > JournalLimits.identifierBytes else {
-            return key
-        }
-        return "swept \(ContentDigest(of: Array(key.utf8)))"
     }
 }

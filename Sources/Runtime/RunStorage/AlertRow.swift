@@ -1,0 +1,71 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+/// Something that was sent to us and asks for a runbook.
+package struct AlertRow: Hashable, Sendable {
+    package var runbook: String
+    package var subject: String
+    /// Tells one incident about a subject from the next.
+    package var began: String
+    /// Milliseconds UTC.
+    package var at: Int64
+    /// JSON text; the store does not look inside.
+    package var body: String
+    /// Who named the delivery, where `began` is that name: the same one again is known, whatever its subject.
+    package var delivery: String?
+    /// Whether its sender repeats it: a repeat replaces the body of the waiting row, or replaces an expired row.
+    package var isRepeated = false
+
+    package init(
+        runbook: String,
+        subject: String,
+        began: String,
+        at: Int64,
+        body: String,
+        delivery: String? = nil
+    ) {
+        self.runbook = runbook
+        self.subject = subject
+        self.began = began
+        self.at = at
+        self.body = body
+        self.delivery = delivery
+    }
+}
+
+/// Word that something is over.
+package struct AlertEnd: Sendable {
+    package let subject: String
+    /// What counts as taken before from now on.
+    package let known: [AlertRow]
+    /// By which this very word is known again, where it says nothing of the incident that it is about.
+    package let delivery: AlertRow?
+    /// The runbooks for which the next alert with this subject counts as new, because the sender gives no start time.
+    package let reopens: [String]
+    package let ends: @Sendable (_ began: String) -> Bool
+
+    package init(
+        subject: String,
+        known: [AlertRow] = [],
+        delivery: AlertRow? = nil,
+        reopens: [String] = [],
+        ends: @escaping @Sendable (_ began: String) -> Bool
+    ) {
+        self.subject = subject
+        self.known = known
+        self.delivery = delivery
+        self.reopens = reopens
+        self.ends = ends
+    }
+}
+
+/// An alert as it was taken, with its place in the store.
+package struct StoredAlert: Hashable, Sendable {
+    package var number: Int64
+    package var row: AlertRow
+
+    package init(number: Int64, row: AlertRow) {
+        self.number = number
+        self.row = row
+    }
+}

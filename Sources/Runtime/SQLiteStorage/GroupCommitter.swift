@@ -1,0 +1,317 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Dispatch
+import GRDB
+import RunStorage
+import Synchronization
+
+/// Makes the work of many callers durable with as few flushes of the disk as possible.
+///
+/// ```
+///     caller ──▶ pending ──▶ one transaction, one flush ──▶ every caller of the group goes on
+/// ```
+///
+/// While one transaction is being flushed, callers queue up; all of them share the next. So a single run pays one
+/// flush per append, and two hundred runs together pay hardly more. There is one connection that writes and
+/// checkpoints, and it is used on its own queue only: the blocking never reaches Swift's cooperative threads.
+///
+/// What answers an alert comes right behind it, and shares its flush: a transaction with alerts in it stays open until each of them is answered, or left
+/// unanswered for now, though never for longer than ``JournalLimits/answerMilliseconds``. Alerts that come meanwhile wait for the next one: of a hundred at
+/// once the first would else be answered with the last.
+///
+/// After SQLite reports any failure, nothing more is accepted: when a flush has failed once, the kernel may have
+/// dropped the pages, and a second flush that succeeds proves nothing. The work of the failed group may or may not
+/// be on disk; only opening the store anew tells.
+final class GroupCommitter: Sendable {
+    typealias Completion = @Sendable (StoreError?) -> Void
+
+    fileprivate struct Call {
+        let work: JournalWriter.Work
+        let completion: Completion
+    }
+
+    fileprivate struct Inbox {
+        var pending: [Call] = []
+        /// Callers that wait for room in `pending`.
+        var waiting: [CheckedContinuation<Void, Never>] = []
+        var isDraining = false
+        /// Alerts in the open transaction that somebody is about to answer.
+        var unanswered: Set<Int64> = []
+        /// Whether the open transaction waits for ``GroupCommitter/company``.
+        var isWaitingForCompany = false
+        /// Set once, never cleared: a failed write, or the store was closed.
+        var fault: StoreError?
+    }
+
+    private let database: DatabaseQueue
+    private let log: WALCheckpointer
+    private let folder: StoreDirectory
+    private let faults: StoreFaults
+    private let inbox = Mutex(Inbox())
+    /// Signalled when something has come for the open transaction, or nothing more will.
+    private let company = DispatchSemaphore(value: 0)
+    /// Used on the database's queue only; the mutex says so to the compiler and is never contended.
+    private let writer = Mutex(JournalWriter())
+
+    init(_ database: DatabaseQueue, folder: StoreDirectory, faults: StoreFaults) {
+        self.database = database
+        self.log = database.inDatabase { WALCheckpointer($0) }
+        self.folder = folder
+        self.faults = faults
+    }
+
+    /// Returns when the work is on disk, or was refused.
+    ///
+    /// A cancelled task waits all the same: it must learn whether its record is durable.
+    func perform(_ work: JournalWriter.Work) async throws(StoreError) {
+        await self.waitForRoom()
+        let refusal = await withCheckedContinuation { (continuation: CheckedContinuation<StoreError?, Never>) in
+            self.submit(work) { continuation.resume(returning: $0) }
+        }
+        if let refusal {
+            throw refusal
+        }
+    }
+
+    /// Keeps the open transaction open for what answers these alerts; called by work in it.
+    func expectAnswers(to alerts: [Int64]) {
+        self.inbox.withLock { $0.unanswered.formUnion(alerts) }
+    }
+
+    /// Nothing answers these alerts for now: the flush need not wait for that.
+    func leaveUnanswered(_ alerts: [Int64]) {
+        self.inbox.withLock { inbox in
+            inbox.unanswered.subtract(alerts)
+            self.endWait(&inbox)
+        }
+    }
+
+    var fault: StoreError? {
+        self.inbox.withLock { $0.fault }
+    }
+
+    /// Refuses new work, waits for what was accepted, and closes the connection.
+    func close() async {
+        self.inbox.withLock { inbox in
+            if inbox.fault == nil {
+                inbox.fault = .closed(self.folder.path)
+            }
+        }
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            // The database's queue is serial: this runs after the drain that is under way, if any.
+            self.database.asyncWriteWithoutTransaction { _ in continuation.resume() }
+        }
+        try? self.database.close()
+    }
+
+    /// Checkpoints the whole log, and calls `completion` before any other write can happen.
+    func checkpoint(then completion: @escaping Completion) {
+        self.database.asyncWriteWithoutTransaction { database in
+            do {
+                if let fault = self.fault {
+                    return completion(fault)
+                }
+                try database.checkpoint(.truncate)
+                completion(nil)
+            } catch {
+                completion(.writing(to: self.folder.database, error))
+            }
+        }
+    }
+
+    func durability() async throws(StoreError) -> Durability {
+        do {
+            return try await self.database.writeWithoutTransaction { try Durability.read($0) }
+        } catch {
+            throw .reading(from: self.folder.database, error)
+        }
+    }
+
+    /// Closes the connection when nobody can be waiting for an answer any more.
+    func abandon() {
+        try? self.database.close()
+    }
+
+    private func waitForRoom() async {
+        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
+            let hasRoom = self.inbox.withLock { inbox in
+                guard inbox.pending.count >= JournalLimits.pendingCalls, inbox.fault == nil else {
+                    return true
+                }
+                inbox.waiting.append(continuation)
+                return false
+            }
+            if hasRoom {
+                continuation.resume()
+            }
+        }
+    }
+
+    private func submit(_ work: JournalWriter.Work, completion: @escaping Completion) {
+        let (fault, mustStart) = self.inbox.withLock { inbox -> (StoreError?, Bool) in
+            if let fault = inbox.fault {
+                return (fault, false)
+            }
+            inbox.pending.append(Call(work: work, completion: completion))
+            inbox.unanswered.subtract(work.answeredAlerts)
+            self.endWait(&inbox)
+            defer { inbox.isDraining = true }
+            return (nil, !inbox.isDraining)
+        }
+        if let fault {
+            completion(fault)
+        } else if mustStart {
+            self.database.asyncWriteWithoutTransaction { self.drain($0) }
+        }
+    }
+
+    private func endWait(_ inbox: inout Inbox) {
+        if inbox.isWaitingForCompany, inbox.hasCompany || inbox.unanswered.isEmpty {
+            inbox.isWaitingForCompany = false
+            self.company.signal()
+        }
+    }
+
+    private func drain(_ database: Database) {
+        while var group = self.nextGroup() {
+            let refusals = self.commit(&group, in: database)
+            // What answers an alert stands behind it, and has more to do than who waits for the alert to be taken.
+            for (call, refusal) in zip(group, refusals).reversed() {
+                call.completion(refusal)
+            }
+            let (isBusy, isBroken) = self.inbox.withLock { (!$0.pending.isEmpty, $0.fault != nil) }
+            if !isBroken {
+                self.log.fold(database, isBusy: isBusy)
+            }
+        }
+    }
+
+    /// The calls that begin the next transaction; `nil` when there are none, and the next caller starts anew.
+    private func nextGroup() -> [Call]? {
+        let group = self.inbox.withLock { inbox in
+            let group = inbox.take(beside: [])
+            inbox.isDraining = !group.isEmpty
+            return group
+        }
+        self.admit(group.count)
+        return group.isEmpty ? nil : group
+    }
+
+    /// The calls that came in time for the open transaction, which waits for answers to its alerts; none when it is to be committed.
+    private func latecomers(to group: [Call], until end: DispatchTime) -> [Call] {
+        repeat {
+            let (calls, mustWait) = self.inbox.withLock { inbox in
+                let calls = inbox.take(beside: group)
+                inbox.isWaitingForCompany = calls.isEmpty && !inbox.hasCompany && !inbox.unanswered.isEmpty
+                return (calls, inbox.isWaitingForCompany)
+            }
+            guard mustWait else {
+                self.admit(calls.count)
+                return calls
+            }
+        } while self.company.wait(timeout: end) == .success
+        return []
+    }
+
+    /// Lets as many callers hand over their work as there is new room for.
+    private func admit(_ count: Int) {
+        let admitted = self.inbox.withLock { inbox in
+            let admitted = inbox.waiting.prefix(count)
+            inbox.waiting.removeFirst(admitted.count)
+            return admitted
+        }
+        for continuation in admitted {
+            continuation.resume()
+        }
+    }
+
+    /// What to tell each caller: nothing if its work is durable.
+    ///
+    /// Those who came in time for the same flush are added to the group.
+    private func commit(_ group: inout [Call], in database: Database) -> [StoreError?] {
+        do {
+            try PreparedWrite("BEGIN IMMEDIATE", in: database).execute()
+            let end = DispatchTime.now() + .milliseconds(self.faults.answerMilliseconds)
+            var refusals: [StoreError?] = []
+            while refusals.count < group.count {
+                refusals += try self.writer.withLock { writer in
+                    try group[refusals.count...].map { try writer.perform($0.work, in: database) }
+                }
+                group += self.latecomers(to: group, until: end)
+            }
+            self.inbox.withLock { $0.unanswered = [] }
+            #if DEBUG
+            try self.faults.beforeCommit?()
+            #endif
+            try PreparedWrite("COMMIT", in: database).execute()
+            return refusals
+        } catch {
+            // Its own failure changes nothing: the store is done with, and SQLite rolls back at the next start.
+            try? database.execute(sql: "ROLLBACK")
+            let fault = StoreError.writing(to: self.folder.database, error)
+            return self.fail(group, with: fault)
+        }
+    }
+
+    private func fail(_ group: [Call], with fault: StoreError) -> [StoreError?] {
+        let (behind, waiting) = self.inbox.withLock { inbox in
+            inbox.fault = fault
+            defer {
+                inbox.pending = []
+                inbox.waiting = []
+            }
+            return (inbox.pending, inbox.waiting)
+        }
+        for continuation in waiting {
+            continuation.resume()
+        }
+        for call in behind {
+            call.completion(fault)
+        }
+        return group.map { _ in fault }
+    }
+}
+
+extension GroupCommitter.Inbox {
+    /// Whether something waits that an open transaction takes in, unless it is full.
+    fileprivate var hasCompany: Bool {
+        self.pending.contains { $0.work.mayJoin }
+    }
+
+    /// Takes what fits into a transaction beside what it has; the first call of one fits always.
+    fileprivate mutating func take(beside group: [GroupCommitter.Call]) -> [GroupCommitter.Call] {
+        var weight = group.reduce(JournalWriter.Weight(records: 0, bytes: 0)) { $0 + $1.work.weight }
+        var taken: [GroupCommitter.Call] = []
+        var left: [GroupCommitter.Call] = []
+        for (index, call) in self.pending.enumerated() {
+            guard group.isEmpty || call.work.mayJoin else {
+                left.append(call)
+                continue
+            }
+            weight = weight + call.work.weight
+            guard group.isEmpty && taken.isEmpty || weight.fitsTransaction else {
+                left += self.pending[index...]
+                break
+            }
+            taken.append(call)
+        }
+        self.pending = left
+        return taken
+    }
+}
+
+/// Disk failures that tests inject; release builds never call the hook or apply the limit.
+package struct StoreFaults: Sendable {
+    /// Called inside every transaction, right before it is committed; what it throws counts as a failed write.
+    package var beforeCommit: (@Sendable () throws -> Void)?
+    /// Pages at which SQLite reports a full disk.
+    package var pageLimit: Int?
+    /// How long a flush waits for answers to its alerts: so long that a slow machine cannot change what a test sees.
+    package var answerMilliseconds = JournalLimits.answerMilliseconds
+
+    package init(beforeCommit: (@Sendable () throws -> Void)? = nil, pageLimit: Int? = nil) {
+        self.beforeCommit = beforeCommit
+        self.pageLimit = pageLimit
+    }
+}

@@ -1,0 +1,189 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import RunStorage
+import SQLiteStorage
+import Synchronization
+import Testing
+
+/// What is sent to us, on disk.
+@Suite struct AlertTests {
+    private static func row(_ subject: String, runbook: String = "drain", began: String = "1") -> AlertRow {
+        AlertRow(runbook: runbook, subject: subject, began: began, at: 1_000, body: "{}")
+    }
+
+    @Test func `what has an answer is found by its runbook, the newest first`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        let rows = [("a", 1), ("a", 2), ("b", 3), ("a", 4)].map { runbook, at in
+            AlertRow(runbook: runbook, subject: "s", began: "\(at)", at: Int64(at), body: "{}")
+        }
+        let numbers = try await store.takeAlerts(rows).compactMap { $0 }
+        try await store.answerAlerts(Array(numbers.prefix(3)), "seen")
+        #expect(try await store.answeredAlerts(of: "a", since: 0).map(\.row.at) == [2, 1])
+        #expect(try await store.answeredAlerts(of: "a", since: 2).map(\.number) == [numbers[1]])
+        await store.close()
+    }
+
+    @Test func `the same is taken once, and known after a restart`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        let first = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("a")])
+        #expect(first == [1, 2, nil])
+        await store.close()
+        let again = try place.open()
+        let second = try await again.takeAlerts([
+            Self.row("a"), Self.row("a", runbook: "tell"), Self.row("a", began: "2"),
+        ])
+        #expect(second.map { $0 == nil } == [true, false, false])
+        #expect(try await again.waitingAlerts().map(\.row.subject) == ["a", "b", "a", "a"])
+        await again.close()
+    }
+
+    @Test func `a delivery that its sender named is taken once, whatever is in it`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        func take(_ subject: String, runbook: String = "drain", from sender: String = "deploy") async throws -> Bool {
+            var row = Self.row(subject, runbook: runbook, began: "key:7")
+            row.delivery = sender
+            return try await store.takeAlerts([row])[0] != nil
+        }
+        #expect(try await take("a"))
+        #expect(try await !take("a"))
+        #expect(try await !take("b"))
+        #expect(try await take("b", runbook: "tell"))
+        #expect(try await take("b", from: "backup"))
+        #expect(try await store.waitingAlerts().count == 3)
+        await store.close()
+    }
+
+    // Goal: nothing is acted upon twice, whatever dies in between.
+    // Method: the run and the alert's answer are one transaction, so a second run for the same alert must fail and leave nothing.
+    @Test func `a run is the one answer of an alert`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
+        try await store.createRun(.sample("r-1"), answering: number)
+        #expect(try await store.waitingAlerts().isEmpty)
+        #expect(try await store.alertsOfRuns().mapValues(\.subject) == ["r-1": "a"])
+        let error = await #expect(throws: StoreError.self) {
+            try await store.createRun(.sample("r-2"), answering: number)
+        }
+        #expect(error?.code == .alertAnswered)
+        #expect(try await store.runs(.latest(9)).map(\.id) == ["r-1"])
+        // It was a no, and not a failure: the store goes on.
+        try await store.createRun(.sample("r-3"))
+        await store.close()
+    }
+
+    // Goal: one flush lies between an alert and its first command, and both are there after a crash or neither.
+    // Method: the run is handed over before the alert's flush; commits are counted, and then one is made to fail.
+    @Test func `a run that answers an alert at once is flushed with it`() async throws {
+        let place = TemporaryStore()
+        let commits = Mutex(0)
+        let isDiskBroken = Atomic(false)
+        var faults = StoreFaults(beforeCommit: {
+            commits.withLock { $0 += 1 }
+            if isDiskBroken.load(ordering: .relaxed) {
+                throw StoreError(.notDurable, "the disk is broken")
+            }
+        })
+        faults.answerMilliseconds = 600_000
+        let store = try place.open(faults: faults)
+        let answered = await Self.take("a", in: store, answeringWith: "r-1")
+        #expect(answered.isDurable)
+        #expect(commits.withLock { $0 } == 1)
+        isDiskBroken.store(true, ordering: .relaxed)
+        let failed = await Self.take("b", in: store, answeringWith: "r-2")
+        #expect(!failed.isDurable && !failed.isTaken)
+        await store.close()
+        let again = try place.open()
+        #expect(try await again.runs(.latest(9)).map(\.id) == ["r-1"])
+        #expect(try await again.alertsOfRuns().mapValues(\.subject) == ["r-1": "a"])
+        #expect(try await again.waitingAlerts().isEmpty)
+        await again.close()
+    }
+
+    /// Says whether the alert was made durable, and the run that answers it.
+    private static func take(
+        _ subject: String,
+        in store: SQLiteStore,
+        answeringWith run: String
+    ) async -> (isTaken: Bool, isDurable: Bool) {
+        let (numbers, news) = AsyncStream<Int64?>.makeStream()
+        async let isDurable = self.create(run, in: store, answering: numbers)
+        let taken = try? await store.takeAlerts([self.row(subject)]) { news.yield($0[0]) }
+        return (taken != nil, await isDurable)
+    }
+
+    private static func create(
+        _ run: String,
+        in store: SQLiteStore,
+        answering numbers: AsyncStream<Int64?>
+    ) async -> Bool {
+        for await number in numbers {
+            return (try? await store.createRun(.sample(run), answering: number)) != nil
+        }
+        return false
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `an alert that nothing answers yet holds up no flush`() async throws {
+        let place = TemporaryStore()
+        var faults = StoreFaults()
+        faults.answerMilliseconds = 600_000
+        let store = try place.open(faults: faults)
+        let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b")]) { numbers in
+            Task { store.leaveUnanswered(numbers.compactMap { $0 }) }
+        }
+        #expect(try await store.waitingAlerts().map(\.number) == numbers)
+        await store.close()
+    }
+
+    // Goal: of many alerts at once the first is not answered with the last.
+    // Method: another one comes before the first is let go, and is itself let go only when the first is durable.
+    @Test(.timeLimit(.minutes(1)))
+    func `an alert does not wait for the answer to one that came later`() async throws {
+        let place = TemporaryStore()
+        var faults = StoreFaults()
+        faults.answerMilliseconds = 600_000
+        let store = try place.open(faults: faults)
+        let (later, news) = AsyncStream<[Int64?]>.makeStream()
+        let first = try await store.takeAlerts([Self.row("a")]) { numbers in
+            Task.immediate { _ = try await store.takeAlerts([Self.row("b")]) { news.yield($0) } }
+            store.leaveUnanswered(numbers.compactMap { $0 })
+        }
+        #expect(try await store.waitingAlerts().map(\.number) == first)
+        for await numbers in later {
+            store.leaveUnanswered(numbers.compactMap { $0 })
+            break
+        }
+        await store.close()
+    }
+
+    @Test func `a name that is taken leaves the alert without an answer`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
+        try await store.createRun(.sample("r-1"))
+        await #expect(throws: StoreError.self) { try await store.createRun(.sample("r-1"), answering: number) }
+        #expect(try await store.waitingAlerts().map(\.number) == [number])
+        await store.close()
+    }
+
+    @Test func `what is over or answered waits no more, and is forgotten in time`() async throws {
+        let place = TemporaryStore()
+        let store = try place.open()
+        let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }
+        try await store.answerAlerts([numbers[0]], "refused")
+        try await store.resolveAlerts(
+            [AlertEnd(subject: "b") { _ in true }, AlertEnd(subject: "c") { _ in false }],
+            "over"
+        )
+        #expect(try await store.waitingAlerts().map(\.row.subject) == ["c"])
+        try await store.forgetAlerts(before: 2_000)
+        // What waits is never forgotten; what was answered is new again.
+        #expect(try await store.takeAlerts([Self.row("a"), Self.row("c")]).map { $0 == nil } == [false, true])
+        await store.close()
+    }
+}
