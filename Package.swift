@@ -155,6 +155,7 @@ let package = Package(
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
 
         // Runtime: journals events and starts effects.
+        module("Runtime/ControlAPI", ["RunPlan", "RunVocabulary"]),
         module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -162,16 +163,17 @@ let package = Package(
         module(
             "Runtime/SelfhealEngine",
             [
-                "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands", "LiveProbes",
-                "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SystemIO",
+                "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
+                "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
+                "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
+                "SocketAPI", "SystemIO",
             ]
         ),
         module(
             "Runtime/SelfhealDaemon",
             [
-                "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts", "RunStorage",
-                "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
+                "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
 
@@ -217,6 +219,7 @@ let package = Package(
         ),
 
         // Server: the control socket and HTTP.
+        module("Server/SocketAPI", ["ControlAPI", "ControlSocket", "RunVocabulary"]),
         wrapper("Server/ControlSocket"),
         module(
             "Server/HTTPService",
@@ -230,12 +233,12 @@ let package = Package(
         executable(
             "CLI/selfheal",
             [
-                "ArgumentParser", "CELExpressions", "CLinux", "CPages", "CurlTransfer", "Doctor", "DoctorChecks",
-                "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes", "Logging",
-                "Monitoring", "Notifications", "Probes", "RunCore", "RunPlan", "RunPorts", "RunReplay", "RunSimulator",
-                "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor", "RunbookLanguage",
-                "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SelfhealDaemon", "SelfhealEngine", "Subprocess", "SystemIO",
+                "ArgumentParser", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer", "Doctor",
+                "DoctorChecks", "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes",
+                "Logging", "Monitoring", "Notifications", "Probes", "RunCore", "RunPlan", "RunPorts", "RunReplay",
+                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
+                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient",
+                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),
@@ -424,17 +427,18 @@ let package = Package(
         tests(
             "SelfhealDaemonTests",
             [
-                "CELExpressions", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
-                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
-                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SystemIO", "TestSupport",
+                "CELExpressions", "ControlAPI", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan",
+                "RunPorts", "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML",
+                "SQLiteStorage", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "SystemIO",
+                "TestSupport",
             ]
         ),
         tests(
             "SelfhealEngineTests",
             [
-                "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunStorage", "RunTestSupport",
-                "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage", "SelfhealConfiguration",
-                "SelfhealEngine", "SystemIO", "TestSupport",
+                "ControlAPI", "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunStorage",
+                "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
+                "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),
         tests("TidyTests", ["RunbookCompiler", "RunbookLanguage", "RunbookSource", "RunbookYAML"]),

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import RunCore
 import RunPlan
@@ -10,6 +11,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import SocketAPI
 import Testing
 
 /// Runs that people ask a daemon for, over its socket.
@@ -51,7 +53,7 @@ import Testing
         return news
     }
 
-    private func refusal(_ news: [RunProgress]) -> RunProgress.Refusal? {
+    private func refusal(_ news: [RunProgress]) -> ControlFailure? {
         news.compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }.first
     }
 
@@ -85,7 +87,7 @@ import Testing
         #expect(self.refusal(wrong)?.text == "'size' is required; expected one of small, large")
         let steps = Self.slow.replacingOccurrences(of: "role:sre", with: "role:nobody")
         let unfit = try await self.ask(service, steps, ["event": .string("x"), "size": .string("small")])
-        #expect(self.refusal(unfit)?.kind == .askedWrongly)
+        #expect(self.refusal(unfit)?.kind == .invalid)
         #expect(try await service.engine.unfinished().isEmpty)
         try await service.stop()
     }
@@ -123,7 +125,7 @@ import Testing
             return true
         }
         #expect(isThere)
-        #expect(self.refusal(news)?.kind == .takesNone)
+        #expect(self.refusal(news)?.kind == .noDaemon)
         await engine.close()
         let isStillThere = try await line.follow(.carryOut(order)) { _ in true }
         #expect(!isStillThere)

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Monitoring
 import RunCore
 import RunPlan
@@ -8,6 +9,7 @@ import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Testing
 
 /// Runs that begin with the question whether they may, and lock nothing before they do.

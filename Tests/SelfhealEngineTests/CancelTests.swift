@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import RunCore
 import RunPlan
@@ -8,6 +9,7 @@ import RunTestSupport
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Testing
 
 /// An operator's cancel, in each state that a run can be in, with real processes on this machine.

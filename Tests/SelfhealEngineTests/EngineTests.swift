@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import RunCore
 import RunPlan
@@ -10,6 +11,7 @@ import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Testing
 
 /// The engine over a real store, with commands on this machine.

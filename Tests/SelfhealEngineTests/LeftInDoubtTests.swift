@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import Monitoring
 import RunCore
@@ -12,6 +13,7 @@ import RunVocabulary
 import SQLiteStorage
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Synchronization
 import SystemIO
 import Testing

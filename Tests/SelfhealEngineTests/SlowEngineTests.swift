@@ -1,10 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import ControlSocket
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Synchronization
 import Testing
 

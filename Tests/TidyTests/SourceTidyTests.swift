@@ -10,7 +10,7 @@ import Testing
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
-        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
+        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage", "ControlAPI",
     ]
 
     @Test(arguments: pure)

@@ -18,6 +18,7 @@ package import RunVocabulary
 import SQLiteStorage
 import SSHClient
 package import SelfhealConfiguration
+import SocketAPI
 import Synchronization
 package import SystemIO
 
@@ -37,7 +38,6 @@ package final class Engine: Sendable {
     /// What may be changed while the engine works.
     fileprivate struct Settings {
         var configuration: SelfhealConfiguration
-        var desk: OperatorService
         var messenger: ChannelNotifier
     }
 
@@ -58,7 +58,7 @@ package final class Engine: Sendable {
     /// The watch, where this engine has one.
     let watch: Mutex<AttachedDaemon?> = Mutex(nil)
     /// The log, where this engine keeps one.
-    let log: Mutex<LogReader?> = Mutex(nil)
+    let logReader: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
 
     package static let socketName = "control.sock"
@@ -80,14 +80,15 @@ package final class Engine: Sendable {
                 guard let engine else {
                     return .single([])
                 }
-                return await engine.answer(request, from: peer)
+                let principal = engine.configuration.principal(unixUser: peer.userName, uid: peer.uid)
+                return await SocketAPI(engine, as: principal).reply(to: request.body)
             }
             engine.server.withLock { $0 = server }
             if let group = configuration.storeGroup {
                 try OperatorGroup.admit(group, to: configuration.storeFolder, socket: self.socketName)
             }
-        } catch let error as EngineError {
-            throw error
+        } catch let error as OperatorGroup.Failure {
+            throw EngineError(error.description)
         } catch {
             throw EngineError("the engine cannot open its control socket: \(EngineError(describing: error).message)")
         }
@@ -115,10 +116,6 @@ package final class Engine: Sendable {
 
     package var configuration: SelfhealConfiguration {
         self.settings.withLock { $0.configuration }
-    }
-
-    package var desk: OperatorService {
-        self.settings.withLock { $0.desk }
     }
 
     var messenger: ChannelNotifier {
@@ -411,47 +408,12 @@ package final class Engine: Sendable {
         }
         return DrivenRun(handle: handle, locks: self.locks, watch: self.watch.withLock { $0 })
     }
-
-    // MARK: Operators
-
-    private func answer(_ request: ControlRequest, from peer: ControlPeer) async -> ControlReply {
-        let answer: OperatorAnswer
-        do {
-            let body = try JSON(parsing: request.body)
-            if let request: StartRunRequest = try? JSONDecoding.decode(from: body), case .carryOut(let order) = request
-            {
-                return await self.carryOut(order, for: peer)
-            }
-            if let request: LogRequest = try? JSONDecoding.decode(from: body) {
-                return self.answer(request)
-            }
-            if let request: WatchRequest = try? JSONDecoding.decode(from: body) {
-                answer = try await self.answer(request, from: peer.userName)
-            } else {
-                let request: OperatorRequest = try JSONDecoding.decode(from: body)
-                let run = try await self.findRun(request.run)
-                do {
-                    answer = try await self.desk.answer(request, from: peer.userName, about: self.reach(run))
-                } catch let error as StoreError where error.isSequenceConflict {
-                    // The run was taken up just now, and can be spoken to again.
-                    answer = try await self.desk.answer(request, from: peer.userName, about: self.reach(run))
-                }
-                if case .settle = request, self.handle(of: run) == nil, await !self.hasLeftDoubt(run) {
-                    self.watch.withLock { $0 }?.settled(run)
-                }
-            }
-        } catch {
-            answer = .refused("\(EngineError(describing: error).message)")
-        }
-        return .single((try? JSONEncoding.encode(answer).bytes) ?? [])
-    }
 }
 
 extension Engine.Settings {
     fileprivate init(_ configuration: SelfhealConfiguration, over transfer: CurlTransfer) throws(EngineError) {
         self.init(
             configuration: configuration,
-            desk: OperatorService(configuration: configuration),
             messenger: ChannelNotifier(
                 service: NotificationService(directory: try configuration.directory(over: transfer))
             )
@@ -496,7 +458,7 @@ extension Error {
 }
 
 extension StoreError {
-    fileprivate var isSequenceConflict: Bool {
+    var isSequenceConflict: Bool {
         if case .sequenceConflict = self.code { true } else { false }
     }
 }

@@ -2,11 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
 import RunCore
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 
 /// The arguments that `approve` and `deny` share.
 struct VoteArguments: ParsableArguments {

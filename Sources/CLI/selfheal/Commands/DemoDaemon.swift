@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Logging
 import RunCore
 import RunPlan
@@ -119,7 +120,7 @@ extension Engine {
                             comment: "demo user",
                             speakingFor: person
                         )
-                        _ = try? await self.desk.answer(request, from: UnixUser.current, about: self.reach(run))
+                        _ = try? await self.answer(request)
                     }
                 }
             }

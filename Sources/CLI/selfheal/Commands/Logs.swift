@@ -2,10 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import SocketAPI
 
 struct Logs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

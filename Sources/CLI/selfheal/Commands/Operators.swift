@@ -2,9 +2,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 
 /// What the commands share that say something to a run.
 enum OperatorOptions {
@@ -17,7 +19,7 @@ enum OperatorOptions {
     }
 
     static func send(
-        _ request: WatchRequest,
+        _ request: DaemonRequest,
         _ option: ConfigurationOption,
         evenIfWrong isBrake: Bool = false
     ) async throws {

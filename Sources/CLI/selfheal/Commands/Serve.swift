@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Dispatch
 import Glibc
 import Logging
@@ -14,6 +15,7 @@ import RunbookSource
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
+import SocketAPI
 import Synchronization
 import SystemIO
 
@@ -62,15 +64,7 @@ struct Serve: AsyncParsableCommand {
         let signals = self.endOnSignals(manager, log, engine) + [self.rereadOnSignal(files)]
         defer { withExtendedLifetime(signals) {} }
         engine.attachLog { request in
-            guard let entries = log.entries(last: request.logLines, following: request.isFollowing) else {
-                return nil
-            }
-            return AsyncStream { () async -> [UInt8]? in
-                for await entry in entries {
-                    return Array(entry.json.utf8)
-                }
-                return nil
-            }
+            log.entries(last: request.logLines, following: request.isFollowing)?.mapped { $0.json }
         }
         let daemon = Daemon(
             engine: engine,

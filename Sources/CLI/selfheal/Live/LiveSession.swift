@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Dispatch
 import Glibc
 import RunCore
@@ -138,7 +139,7 @@ struct LiveSession {
     private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
         Interrupts.listen { [engine = self.engine] in
             let request = OperatorRequest.cancel(run: run.text, because: "Ctrl-C")
-            let answer = try? await engine.desk.answer(request, from: UnixUser.current, about: engine.reach(run))
+            let answer = try? await engine.answer(request)
             return "\(answer?.text ?? "the run cannot be cancelled now"); press Ctrl-C again to exit without waiting"
         } leave: {
             "the run was interrupted; 'selfheal resume \(run)' collects the results of its running commands"

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Glibc
 import RunCore
 import RunPlan
@@ -36,14 +37,12 @@ struct PreparedRun {
             throw loaded.failure
         }
         let plan = try self.settle(written, by: configuration)
-        let requester = UnixUser.current ?? "unknown"
-        let desk = OperatorService(configuration: configuration)
         let binding = RunBinding(
             run: run,
             plan: plan,
             parameters: try ParameterValues.read(parameters, for: plan),
             inventory: configuration.inventory,
-            requestedBy: desk.person(unixUser: requester)?.name ?? PersonName(requester),
+            requestedBy: configuration.localPrincipal.name,
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: try secretFiles.flatMap { try ParameterValues.secrets(parameters, files: $0, for: plan) }
         )

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import ArgumentParser
+import ControlAPI
 import Dispatch
 import Glibc
 import RunCore
@@ -10,6 +11,7 @@ import RunPorts
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 import Synchronization
 
 /// A run that the daemon of the store carries out, looked on at from here.
@@ -104,14 +106,14 @@ final class RemoteSession: Sendable {
             Terminal.say("run \(self.run) was interrupted and needs an operator: \(reason)")
             throw ExitCode.weFailed
         case .refused(let refusal):
-            guard refusal.kind != .takesNone else {
+            guard refusal.kind != .noDaemon else {
                 return false
             }
             Terminal.say(refusal.text)
             if let help = refusal.help {
                 Terminal.say("help: \(help)")
             }
-            throw refusal.kind == .askedWrongly ? ExitCode.askedWrongly : ExitCode.answerIsNo
+            throw refusal.kind == .invalid ? ExitCode.askedWrongly : ExitCode.answerIsNo
         }
         return true
     }
@@ -155,7 +157,7 @@ final class RemoteSession: Sendable {
     private func approvals(of run: RunID) -> TerminalApprovals {
         TerminalApprovals(
             run: run,
-            person: OperatorService(configuration: self.configuration).person(unixUser: UnixUser.current),
+            person: self.configuration.localPrincipal,
             gates: { self.machine.withLock { $0?.openGates.map(\.gate) ?? [] } },
             answer: { try await self.line.send($0) }
         )

@@ -1,27 +1,29 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Foundation
 import Glibc
 import RunCore
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 
 /// Asks the person at the terminal when a gate opens that they may answer.
 struct TerminalApprovals {
     private static let interval = Duration.milliseconds(200)
 
     let run: RunID
-    /// Who sits there, if they are somebody.
-    let person: Person?
+    /// The user at the terminal.
+    let person: Principal
     /// The gates of the run that are open.
     let gates: @Sendable () async -> [Gate]
     let answer: @Sendable (OperatorRequest) async throws -> OperatorAnswer
 
     init(
         run: RunID,
-        person: Person?,
+        person: Principal,
         gates: @escaping @Sendable () async -> [Gate],
         answer: @escaping @Sendable (OperatorRequest) async throws -> OperatorAnswer
     ) {
@@ -35,9 +37,9 @@ struct TerminalApprovals {
     init(engine: Engine, run: RunID) {
         self.init(
             run: run,
-            person: engine.desk.person(unixUser: UnixUser.current),
+            person: engine.configuration.localPrincipal,
             gates: { (try? await engine.reach(run).machine().openGates.map(\.gate)) ?? [] },
-            answer: { try await engine.desk.answer($0, from: UnixUser.current, about: engine.reach(run)) }
+            answer: { try await engine.answer($0) }
         )
     }
 
@@ -61,7 +63,7 @@ struct TerminalApprovals {
     }
 
     private func ask(_ gate: Gate) async {
-        guard let person = self.person else {
+        guard self.person.isListed else {
             Terminal.say(
                 "you are not listed under 'people:' in the configuration; an approver must run 'selfheal approve'"
             )
@@ -77,7 +79,7 @@ struct TerminalApprovals {
             // The second time it is clear that a word alone was not understood.
             let plea =
                 answer == nil ? "" : "Please answer 'yes' or 'no', or press Ctrl-D to leave it to other approvers. "
-            Terminal.prompt("\(plea)Approve '\(gate.step)' as \(person.name)? [yes/no] ")
+            Terminal.prompt("\(plea)Approve '\(gate.step)' as \(self.person.name)? [yes/no] ")
             answer = await Self.readLine()?.lowercased()
         } while answer.map { !["y", "yes", "n", "no"].contains($0) } ?? false && !Task.isCancelled
         let decision: OperatorRequest.VoteDecision
@@ -124,5 +126,12 @@ struct TerminalApprovals {
                 continuation.resume(returning: Swift.readLine())
             }
         }
+    }
+}
+
+extension Engine {
+    /// Performs a request as the user of this process.
+    func answer(_ request: OperatorRequest) async throws -> OperatorAnswer {
+        try await OperatorAnswer { try await self.perform(request, as: self.configuration.localPrincipal) }
     }
 }

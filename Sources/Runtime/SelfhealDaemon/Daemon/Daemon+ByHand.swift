@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import Logging
 import Monitoring
 import RunCore
@@ -55,7 +56,7 @@ extension ManualRun {
     }
 
     func decline(_ reason: String) {
-        self.follower.end(.refused(RunProgress.Refusal(.askedWrongly, reason, help: RunProgress.Refusal.anyway)))
+        self.follower.end(.refused(ControlFailure(.invalid, reason, help: ControlFailure.anyway)))
     }
 }
 

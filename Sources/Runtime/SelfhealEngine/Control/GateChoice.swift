@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ControlAPI
 import RunCore
 import RunVocabulary
 
@@ -9,22 +10,22 @@ struct GateChoice {
     let step: String?
     let digest: String?
 
-    func gate(in machine: RunMachine, of run: RunID) -> Result<Gate, OperatorService.Refusal> {
+    func gate(in machine: RunMachine, of run: RunID) throws(ControlFailure) -> Gate {
         let gates = machine.openGates.map(\.gate)
         let names = gates.map { "'\($0.step)'" }.joined(separator: ", ")
         let problem: String
         if let step = self.step {
             if let gate = gates.first(where: { $0.step.text == step }) {
-                return .success(gate)
+                return gate
             }
             let hint = gates.isEmpty ? "no approval is pending" : "approval is pending at \(names)"
             problem = "is not waiting for approval at '\(step)': \(hint)"
         } else if let gate = gates.first(where: { gates.count == 1 || self.digest.map($0.hasDigest) == true }) {
-            return .success(gate)
+            return gate
         } else {
             problem =
                 gates.isEmpty ? "is not waiting for approval" : "is waiting for several approvals; name one of \(names)"
         }
-        return .failure(OperatorService.Refusal(text: "run \(run) \(problem)"))
+        throw ControlFailure(.conflict, "run \(run) \(problem)")
     }
 }

@@ -1,13 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ControlAPI
 import ControlSocket
-import Glibc
 import RunCore
 import RunStorage
 import RunVocabulary
 import SQLiteStorage
 package import SelfhealConfiguration
+package import SocketAPI
 
 /// Brings what an operator says to a run: through the engine that holds the store, or into the store when nobody does.
 package struct OperatorClient: Sendable {
@@ -37,20 +38,18 @@ package struct OperatorClient: Sendable {
     }
 
     /// A freeze without an engine is written down for the next one.
-    package func send(_ request: WatchRequest) async throws(EngineError) -> OperatorAnswer {
+    package func send(_ request: DaemonRequest) async throws(EngineError) -> OperatorAnswer {
         if let answer = try await self.ask(request) {
             return answer
         }
         if case .why = request {
-            return .refused(WatchRequest.nobodyWatches)
+            return .refused(ControlFailure.noDaemon.text)
         }
         do {
             let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
-            let desk = FreezeService(
-                keeper: FreezeStore(store: store),
-                desk: OperatorService(configuration: self.configuration)
-            )
-            let answer = try await desk.answer(request, from: UnixUser.current)
+            let answer = try await OperatorAnswer {
+                try await FreezeStore(store: store).perform(request, as: self.configuration.localPrincipal)
+            }
             await store.close()
             return answer
         } catch {
@@ -74,6 +73,34 @@ package struct OperatorClient: Sendable {
             }
         }
         return true
+    }
+
+    /// The log of the engine that runs, a line at a time.
+    ///
+    /// - Throws: ``EngineError`` when none runs, or when it ends.
+    package func readLog(
+        _ request: LogRequest,
+        _ body: (String) -> Void
+    ) async throws(EngineError) {
+        do {
+            let path = "\(self.configuration.storeFolder)/\(Engine.socketName)"
+            let client = try ControlClient.connect(path: path)
+            defer { client.close() }
+            let request = try JSONEncoding.encode(request).bytes
+            for try await line in try await client.stream(request, timeout: self.patience) {
+                if line.first == UInt8(ascii: "\""), let refusal = try? JSON(parsing: line).stringValue {
+                    throw EngineError(refusal, isAnswer: true)
+                }
+                body(String(decoding: line, as: UTF8.self))
+            }
+        } catch let error as ControlError where [.noEngine, .staleSocket].contains(error.code) {
+            throw EngineError(
+                "\(error.message); earlier log lines are in the daemon's standard output or log file",
+                isAnswer: true
+            )
+        } catch {
+            throw EngineError(describing: error)
+        }
     }
 
     /// Nothing when no engine listens.
@@ -127,11 +154,13 @@ package struct OperatorClient: Sendable {
             let store = try SQLiteStore.open(folder: self.configuration.storeFolder, mode: .engine)
             let run = RunID(try await store.findRun(request.run).id)
             let desk = OperatorService(configuration: self.configuration)
-            var answer = try await desk.answer(
-                request,
-                from: UnixUser.current,
-                about: StoredRun(id: run, store: store)
-            )
+            var answer = try await OperatorAnswer {
+                try await desk.perform(
+                    request,
+                    as: self.configuration.localPrincipal,
+                    on: StoredRun(id: run, store: store)
+                )
+            }
             let isOver = try await StoredRun(id: run, store: store).machine().outcome
             await store.close()
             if answer.isDone, answer.digest == nil {
@@ -143,27 +172,5 @@ package struct OperatorClient: Sendable {
         } catch {
             throw EngineError(describing: error)
         }
-    }
-}
-
-extension ControlLimits {
-    /// With room for a long runbook's plan and text.
-    static var engine: Self {
-        var limits = Self()
-        limits.requestBytes = 4 << 20
-        return limits
-    }
-}
-
-/// The user of the machine that this process runs as.
-package enum UnixUser {
-    package static var current: String? {
-        var entry = passwd()
-        var buffer = [CChar](repeating: 0, count: 16_384)
-        var found: UnsafeMutablePointer<passwd>?
-        guard getpwuid_r(geteuid(), &entry, &buffer, buffer.count, &found) == 0, found != nil else {
-            return nil
-        }
-        return String(cString: entry.pw_name)
     }
 }

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import ControlAPI
 package import RunCore
 package import RunVocabulary
 package import SelfhealConfiguration
@@ -34,126 +35,83 @@ package struct OperatorService: Sendable {
         self.allowsSpeakingForOthers = configuration.allowsSpeakingForOthers
     }
 
-    /// The person behind a user of this machine.
-    package func person(unixUser: String?) -> Person? {
-        self.people.first { $0.unixUser != nil && $0.unixUser == unixUser }
-    }
-
-    package func answer(
+    /// Acts on a run.
+    ///
+    /// - Throws: ``ControlFailure`` for a refusal, and other errors if the run cannot be read or written.
+    package func perform(
         _ request: OperatorRequest,
-        from unixUser: String?,
-        about run: any ReachableRun
-    ) async throws -> OperatorAnswer {
+        as principal: Principal,
+        on run: any ReachableRun
+    ) async throws -> ControlResult {
         switch request {
         case .question(_, let step):
-            if case .failure(let refusal) = self.speaker(unixUser), !self.allowsSpeakingForOthers {
-                return .refused(refusal.text)
+            if !self.allowsSpeakingForOthers {
+                try principal.requireOperator()
             }
-            switch GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id) {
-            case .failure(let refusal): return .refused(refusal.text)
-            case .success(let gate):
-                var answer = OperatorAnswer.done(
-                    "Run \(run.id) is waiting for approval at '\(gate.step)':\n\(gate.message)"
-                )
-                answer.digest = gate.digest
-                return answer
-            }
+            let gate = try GateChoice(step: step, digest: nil).gate(in: try await run.machine(), of: run.id)
+            return .question(run: run.id, step: gate.step, message: gate.message, digest: gate.digest)
         case .vote(_, let step, let decision, let digest, let comment, let other):
-            switch self.voter(unixUser, speakingFor: other) {
-            case .failure(let refusal): return .refused(refusal.text)
-            case .success(let person):
-                let cast = Cast(person: person, decision: decision, comment: comment)
-                return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
-            }
+            let (name, roles) = try self.voter(principal, speakingFor: other)
+            let cast = Cast(name: name, roles: roles, decision: decision, comment: comment)
+            return try await self.vote(cast, at: GateChoice(step: step, digest: digest), of: run)
         case .cancel(_, let because):
-            switch self.speaker(unixUser) {
-            case .failure(let refusal): return .refused(refusal.text)
-            case .success(let name): return try await self.cancel(run, by: name, because: because)
-            }
+            try principal.requireOperator()
+            return try await self.cancel(run, by: principal.name, because: because)
         case .settle(_, let step, let target, let happened, let because):
-            guard let person = self.person(unixUser: unixUser) else {
-                return .refused(self.stranger(unixUser))
-            }
+            try principal.requireListed()
             let settlement = Settlement(
                 target: target.map { NodeName($0) },
                 happened: happened,
-                by: person.name,
+                by: principal.name,
                 because: because
             )
             return try await self.settle(settlement, at: StepKey(step), of: run)
         }
     }
 
-    // MARK: Who
-
-    /// Who speaks, if they are somebody: a person of the configuration, or the user that the engine runs as.
-    func speaker(_ unixUser: String?) -> Result<PersonName, Refusal> {
-        guard self.person(unixUser: unixUser) != nil || (unixUser != nil && unixUser == UnixUser.current) else {
-            return .failure(Refusal(text: self.stranger(unixUser)))
-        }
-        return .success(self.name(of: unixUser))
-    }
-
-    struct Refusal: Error {
-        let text: String
-    }
-
-    private func voter(_ unixUser: String?, speakingFor other: String?) -> Result<Person, Refusal> {
+    private func voter(
+        _ principal: Principal,
+        speakingFor other: String?
+    ) throws(ControlFailure) -> (name: PersonName, roles: [String]) {
         guard let other else {
-            return self.person(unixUser: unixUser).map { .success($0) }
-                ?? .failure(Refusal(text: self.stranger(unixUser)))
+            try principal.requireListed()
+            return (principal.name, principal.roles)
         }
         guard self.allowsSpeakingForOthers else {
-            return .failure(
-                Refusal(
-                    text: "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
-                )
+            throw ControlFailure(
+                .forbidden,
+                "acting as another person needs 'security.speak_for_others', which is meant only for the lab"
             )
         }
         guard let person = self.people.first(where: { $0.name.text == other }) else {
             let known = self.people.map(\.name.text).sorted().joined(separator: ", ")
-            return .failure(Refusal(text: "unknown person '\(other)'; available: \(known)"))
+            throw ControlFailure(.notFound, "unknown person '\(other)'; available: \(known)")
         }
-        return .success(person)
+        return (person.name, person.roles)
     }
-
-    private func name(of unixUser: String?) -> PersonName {
-        self.person(unixUser: unixUser)?.name ?? PersonName(unixUser ?? "unknown")
-    }
-
-    private func stranger(_ unixUser: String?) -> String {
-        let user = unixUser ?? "unknown"
-        return
-            "the user '\(user)' is not listed in the configuration; add '- { name: …, unix_user: \(user) }' "
-            + "under 'people:'"
-    }
-
-    // MARK: What
 
     private struct Cast: Sendable {
-        let person: Person
+        let name: PersonName
+        let roles: [String]
         let decision: OperatorRequest.VoteDecision
         let comment: String
     }
 
-    private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> OperatorAnswer {
+    private func vote(_ cast: Cast, at choice: GateChoice, of run: any ReachableRun) async throws -> ControlResult {
         let machine = try await run.machine()
-        let gate: Gate
-        switch choice.gate(in: machine, of: run.id) {
-        case .failure(let refusal): return .refused(refusal.text)
-        case .success(let found): gate = found
-        }
+        let gate = try choice.gate(in: machine, of: run.id)
         // Not journaled: in a journal, a vote that matches no gate is an error.
         guard choice.digest.map(gate.hasDigest) ?? true else {
-            return .refused(
-                "the vote of \(cast.person.name) does not count: \(VoteRefusal.otherDigest.rawValue); "
+            throw ControlFailure(
+                .conflict,
+                "the vote of \(cast.name) does not count: \(VoteRefusal.otherDigest.rawValue); "
                     + "'selfheal show \(run.id)' prints the current question"
             )
         }
         let step = gate.step
         let vote = Vote(
-            person: cast.person.name,
-            roles: cast.person.roles,
+            person: cast.name,
+            roles: cast.roles,
             decision: cast.decision == .granted ? .granted : .denied,
             digest: gate.digest,
             comment: cast.comment
@@ -162,66 +120,68 @@ package struct OperatorService: Sendable {
         if machine.isAskedWhetherToBegin, forecast.contains(where: { $0.lets(step) }),
             let obstacle = try await run.prepareToBegin()
         {
-            return .refused("run \(run.id) cannot start yet: \(obstacle). Approve it again when that is resolved")
+            throw ControlFailure(
+                .conflict,
+                "run \(run.id) cannot start yet: \(obstacle). Approve it again when that is resolved"
+            )
         }
         guard try await run.submit({ .voted(step, vote, at: $0) }) else {
-            return .refused("run \(run.id) has ended")
+            throw ControlFailure(.conflict, "run \(run.id) has ended")
         }
         for note in forecast {
             switch note {
             case .ignored(.vote(_, let person, let refusal)):
-                return .refused("the vote of \(person) does not count: \(refusal.rawValue)")
+                throw ControlFailure(.conflict, "the vote of \(person) does not count: \(refusal.rawValue)")
             case .voteCounted(_, let vote, let have, let needed):
-                return .done("\(vote.person) approved '\(step)': \(have) of \(needed)")
+                return .approved(by: vote.person, step: step, approvals: have, needed: needed)
             case .left(step, _, let reason) where cast.decision == .granted:
-                return .refused("too late: \(reason ?? "the approval request is closed")")
+                throw ControlFailure(.conflict, "too late: \(reason ?? "the approval request is closed")")
             default: continue
             }
         }
-        return .done("\(cast.person.name) denied '\(step)'")
+        return .denied(by: cast.name, step: step)
     }
 
     private func cancel(
         _ run: any ReachableRun,
         by name: PersonName,
         because: String
-    ) async throws -> OperatorAnswer {
+    ) async throws -> ControlResult {
         let machine = try await run.machine()
         if let outcome = machine.outcome {
-            return .refused("run \(run.id) has ended: \(outcome.rawValue)")
+            throw ControlFailure(.conflict, "run \(run.id) has ended: \(outcome.rawValue)")
         }
         let flying = machine.inFlight.map { "\($0.summary) on \($0.target?.text ?? "this machine")" }
         guard try await run.submit({ .cancelRequested(by: name, because: because, at: $0) }) else {
-            return .refused("run \(run.id) has ended")
+            throw ControlFailure(.conflict, "run \(run.id) has ended")
         }
-        let tail = flying.isEmpty ? "no command is running" : "stopping: \(flying.joined(separator: ", "))"
-        return .done("run \(run.id) is being cancelled; \(tail)")
+        return .cancelling(run.id, commands: flying)
     }
 
     private func settle(
         _ settlement: Settlement,
         at step: StepKey,
         of run: any ReachableRun
-    ) async throws -> OperatorAnswer {
+    ) async throws -> ControlResult {
         let machine = try await run.machine()
         let known = machine.outcome == nil ? machine.doubts : machine.leftInDoubt
         let doubts = known.filter { $0.step == step }
         guard !doubts.isEmpty else {
             let all = known.map { "'\($0.step)'" }.joined(separator: ", ")
             let hint = all.isEmpty ? "the run has no command in doubt" : "in doubt: \(all)"
-            return .refused("'\(step)' of run \(run.id) is not in doubt: \(hint)")
+            throw ControlFailure(.conflict, "'\(step)' of run \(run.id) is not in doubt: \(hint)")
         }
         if settlement.target == nil, doubts.count > 1 {
             let targets = doubts.compactMap { $0.target?.text }.joined(separator: ", ")
-            return .refused("several targets are in doubt: name one of \(targets) with --target")
+            throw ControlFailure(.conflict, "several targets are in doubt: name one of \(targets) with --target")
         }
         if let target = settlement.target, !doubts.contains(where: { $0.target == target }) {
-            return .refused("'\(target)' is not in doubt at '\(step)'")
+            throw ControlFailure(.conflict, "'\(target)' is not in doubt at '\(step)'")
         }
         guard try await run.submit({ .settled(step, settlement, at: $0) }) else {
-            return .refused("run \(run.id) has ended")
+            throw ControlFailure(.conflict, "run \(run.id) has ended")
         }
-        return .done("'\(step)' is settled: the command \(settlement.happened ? "happened" : "did not happen")")
+        return .settled(step: step, happened: settlement.happened)
     }
 
     /// What the machine would say to an event that came now, without telling it.

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlSocket
+package import ControlAPI
 package import RunCore
 package import RunPlan
 package import RunPorts
@@ -17,8 +17,8 @@ package final class RunFollower: RunObserver {
     /// Of what a command prints in one piece.
     private static let longestPiece = 64 << 10
 
-    private let news: AsyncStream<[UInt8]>.Continuation
-    let stream: AsyncStream<[UInt8]>
+    private let news: AsyncStream<RunProgress>.Continuation
+    let stream: AsyncStream<RunProgress>
     /// Whether anybody still listens; a run may take hours longer.
     private let isHeard = Atomic(true)
 
@@ -53,7 +53,7 @@ package final class RunFollower: RunObserver {
         guard self.isHeard.load(ordering: .relaxed) else {
             return
         }
-        guard let bytes = try? JSONEncoding.encode(news).bytes, case .enqueued = self.news.yield(bytes) else {
+        guard case .enqueued = self.news.yield(news) else {
             self.isHeard.store(false, ordering: .relaxed)
             self.news.finish()
             return

@@ -6,21 +6,27 @@ import Glibc
 /// Lets the members of a unix group speak to the engine.
 ///
 /// They may pass through the store's folder to the socket and nothing more: the journal itself stays readable for the engine's user alone.
-enum OperatorGroup {
-    static func admit(_ name: String, to folder: String, socket: String) throws(EngineError) {
+package enum OperatorGroup {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    package static func admit(_ name: String, to folder: String, socket: String) throws(Failure) {
         var entry = group()
         var buffer = [CChar](repeating: 0, count: 65_536)
         var found: UnsafeMutablePointer<group>?
         guard getgrnam_r(name, &entry, &buffer, buffer.count, &found) == 0, found != nil else {
-            throw EngineError(
-                "the unix group '\(name)' in 'store.group' does not exist"
+            throw Failure(
+                description:
+                    "the unix group '\(name)' in 'store.group' does not exist"
             )
         }
         for (path, mode) in [(folder, mode_t(0o710)), ("\(folder)/\(socket)", mode_t(0o660))] {
             guard chown(path, uid_t.max, entry.gr_gid) == 0, chmod(path, mode) == 0 else {
                 let reason = String(cString: strerror(errno)).lowercased()
-                throw EngineError(
-                    "cannot give the group '\(name)' access to '\(path)': \(reason); check that the engine's "
+                throw Failure(
+                    description:
+                        "cannot give the group '\(name)' access to '\(path)': \(reason); check that the engine's "
                         + "user is a member of it"
                 )
             }

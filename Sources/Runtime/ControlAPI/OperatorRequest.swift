@@ -29,24 +29,3 @@ package enum OperatorRequest: Hashable, Sendable, Codable {
         }
     }
 }
-
-/// What became of it, as a sentence.
-package struct OperatorAnswer: Hashable, Sendable, Codable {
-    package var isDone: Bool
-    package var text: String
-    /// The digest of the gate, in the answer to a `question`.
-    package var digest: String?
-
-    package init(isDone: Bool, text: String) {
-        self.isDone = isDone
-        self.text = text
-    }
-
-    package static func done(_ text: String) -> Self {
-        Self(isDone: true, text: text)
-    }
-
-    package static func refused(_ text: String) -> Self {
-        Self(isDone: false, text: text)
-    }
-}

@@ -13,103 +13,6 @@ import SelfhealConfiguration
 import Synchronization
 import SystemIO
 
-/// What people say to an engine about no run of its own.
-package enum WatchRequest: Hashable, Sendable, Codable {
-    case freeze(because: String)
-    case unfreeze
-    /// Without a name, of every runbook that is watched.
-    case why(runbook: String?)
-
-    /// What there is to say to `why` where nobody watches.
-    static let nobodyWatches = "no daemon is running on this store; start one with 'selfheal serve'"
-}
-
-/// What an engine that watches is asked and told.
-package struct AttachedDaemon: Sendable {
-    /// Says why runbooks did or did not start; nothing for a runbook that is not watched.
-    let explain: @Sendable (_ runbook: String?) async -> String?
-    /// Says why a run must not begin although people agree, if it must not.
-    let admit: @Sendable (RunID) async -> String?
-    /// Says why our own connection is suspect, if it is.
-    let blindness: @Sendable () async -> String?
-    /// Hears of a freeze, or of its end, once that is durable.
-    let changed: @Sendable (Freeze?, PersonName) -> Void
-    /// Hears that a run which has ended has nothing in doubt any more.
-    let settled: @Sendable (RunID) -> Void
-    /// Whether this very plan is one that may start by itself.
-    let watches: @Sendable (Plan) -> Bool
-    let nextRun: @Sendable () -> RunID
-    /// Takes a run that a person asked for; says whether it will see to it.
-    let carryOut: @Sendable (ManualRun) -> Bool
-
-    package init(
-        explain: @escaping @Sendable (_ runbook: String?) async -> String?,
-        admit: @escaping @Sendable (RunID) async -> String?,
-        blindness: @escaping @Sendable () async -> String?,
-        changed: @escaping @Sendable (Freeze?, PersonName) -> Void,
-        settled: @escaping @Sendable (RunID) -> Void,
-        watches: @escaping @Sendable (Plan) -> Bool,
-        nextRun: @escaping @Sendable () -> RunID,
-        carryOut: @escaping @Sendable (ManualRun) -> Bool
-    ) {
-        self.explain = explain
-        self.admit = admit
-        self.blindness = blindness
-        self.changed = changed
-        self.settled = settled
-        self.watches = watches
-        self.nextRun = nextRun
-        self.carryOut = carryOut
-    }
-}
-
-/// Answers those who freeze and unfreeze.
-struct FreezeService: Sendable {
-    /// The reason is repeated wherever something is held back; a longer one is cut, for a freeze must not be refused.
-    private static let longestReason = 1_000
-
-    let keeper: FreezeStore
-    let desk: OperatorService
-
-    /// - Returns: the answer; the person and what holds from now on are told to `changed` once they are durable.
-    func answer(
-        _ request: WatchRequest,
-        from unixUser: String?,
-        changed: (Freeze?, PersonName) -> Void = { _, _ in }
-    ) async throws -> OperatorAnswer {
-        let person: PersonName
-        switch self.desk.speaker(unixUser) {
-        case .failure(let refusal): return .refused(refusal.text)
-        case .success(let name): person = name
-        }
-        let current = try await self.keeper.current()
-        switch request {
-        case .freeze(let because):
-            if let current {
-                return .refused("already \(current.text); run 'selfheal unfreeze' to lift the freeze")
-            }
-            let freeze = Freeze(
-                by: person,
-                because: because.prefix(Self.longestReason).printable,
-                since: SystemWallClock().now
-            )
-            try await self.keeper.keep(freeze)
-            changed(freeze, person)
-            return .done(
-                "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"
-            )
-        case .unfreeze:
-            guard let current else {
-                return .refused("there is no freeze")
-            }
-            try await self.keeper.keep(nil)
-            changed(nil, person)
-            return .done("freeze lifted; it was \(current.text)")
-        case .why: return .refused(WatchRequest.nobodyWatches)
-        }
-    }
-}
-
 extension Engine {
     /// The freeze that holds, if one does.
     package func freeze() async throws -> Freeze? {
@@ -236,19 +139,5 @@ extension Engine {
     /// From now on, who asks why or for a run gets their answer there, and whoever freezes or unfreezes is heard at once.
     package func attach(_ watch: AttachedDaemon) {
         self.watch.withLock { $0 = watch }
-    }
-
-    func answer(_ request: WatchRequest, from unixUser: String?) async throws -> OperatorAnswer {
-        let watch = self.watch.withLock { $0 }
-        if case .why(let runbook) = request, let watch {
-            guard let text = await watch.explain(runbook) else {
-                return .refused(
-                    "'\(runbook ?? "")' is not watched; add it to 'watch: { runbooks: […] }' in the configuration"
-                )
-            }
-            return .done(text)
-        }
-        let desk = FreezeService(keeper: self.freezes, desk: self.desk)
-        return try await desk.answer(request, from: unixUser) { watch?.changed($0, $1) }
     }
 }

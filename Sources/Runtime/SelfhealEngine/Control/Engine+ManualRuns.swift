@@ -1,8 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ControlSocket
-import Glibc
+package import ControlAPI
 import RunCore
 package import RunPlan
 import RunVocabulary
@@ -21,16 +20,16 @@ package struct ManualRun: Sendable {
 
 /// Runs that people ask for while an engine watches.
 extension Engine {
-    func carryOut(_ order: ManualRunOrder, for peer: ControlPeer) async -> ControlReply {
+    package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
         let follower = RunFollower()
-        do throws(RunProgress.Refusal) {
+        do throws(ControlFailure) {
             guard let watch = self.watch.withLock({ $0 }) else {
-                throw RunProgress.Refusal(
-                    .takesNone,
+                throw ControlFailure(
+                    .noDaemon,
                     "the engine of this store is not a daemon and does not accept other runs"
                 )
             }
-            let binding = try await self.bind(order, for: peer, watch)
+            let binding = try await self.bind(order, for: principal, watch)
             let run = ManualRun(
                 binding: binding,
                 source: order.source,
@@ -38,48 +37,44 @@ extension Engine {
                 follower: follower
             )
             guard watch.carryOut(run) else {
-                throw RunProgress.Refusal(.no, "the daemon is shutting down; try again after its restart")
+                throw ControlFailure(.unavailable, "the daemon is shutting down; try again after its restart")
             }
         } catch {
             follower.end(.refused(error))
         }
-        return .stream(follower.stream)
+        return follower.stream
     }
 
     /// Holds an order against what this engine knows; what the client has checked is checked again, because a client can say anything.
     private func bind(
         _ order: ManualRunOrder,
-        for peer: ControlPeer,
+        for principal: Principal,
         _ watch: AttachedDaemon
-    ) async throws(RunProgress.Refusal) -> RunBinding {
-        let person: PersonName
-        switch self.desk.speaker(peer.userName) {
-        case .failure(let refusal): throw RunProgress.Refusal(.no, refusal.text)
-        case .success(let name): person = name
-        }
+    ) async throws(ControlFailure) -> RunBinding {
+        try principal.requireOperator()
         let configuration = self.configuration
         let settled = ResolvedPlan(order.plan, by: configuration)
         guard !settled.diagnostics.hasErrors else {
-            throw RunProgress.Refusal(.askedWrongly, Self.list(settled.diagnostics.map(\.message)))
+            throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
         }
         // A runbook can do whatever the engine's user can, which is more than to be listened to.
-        guard peer.uid == geteuid() || peer.uid == 0 || watch.watches(settled.plan) else {
-            throw RunProgress.Refusal(
-                .no,
+        guard principal.isPrivileged || watch.watches(settled.plan) else {
+            throw ControlFailure(
+                .forbidden,
                 "'\(order.plan.runbook)' is not watched or differs from the watched version, so only the "
                     + "engine's user may start it",
                 help: "the watched runbooks are listed under 'watch: { runbooks: […] }' in the configuration"
             )
         }
         if let misfit = order.misfit {
-            throw RunProgress.Refusal(.askedWrongly, misfit)
+            throw ControlFailure(.invalid, misfit)
         }
         let binding = RunBinding(
             run: watch.nextRun(),
             plan: settled.plan,
             parameters: order.parameters,
             inventory: configuration.inventory,
-            requestedBy: person,
+            requestedBy: principal.name,
             requesterMayApprove: configuration.requesterMayApprove,
             secrets: order.secrets
         )
@@ -91,17 +86,15 @@ extension Engine {
         )
         let misfits = fit.misfits.filter { !$0.isWarning }
         guard misfits.isEmpty else {
-            throw RunProgress.Refusal(.askedWrongly, Self.list(misfits.map(\.message)))
+            throw ControlFailure(.invalid, Self.list(misfits.map(\.message)))
         }
         do {
             _ = try SecretReader.read(order.secrets ?? [:])
             if !order.isAnyway, let left = try await self.leftInDoubt(by: order.plan.runbook).first {
-                throw RunProgress.Refusal(.askedWrongly, left.text, help: RunProgress.Refusal.anyway)
+                throw ControlFailure(.invalid, left.text, help: ControlFailure.anyway)
             }
-        } catch let refusal as RunProgress.Refusal {
-            throw refusal
         } catch {
-            throw RunProgress.Refusal(.no, EngineError(describing: error).message)
+            throw ControlFailure(describing: error)
         }
         return binding
     }
@@ -111,7 +104,7 @@ extension Engine {
     }
 }
 
-extension RunProgress.Refusal {
+extension ControlFailure {
     package static let anyway = "use --force to start another run anyway"
 }
 

@@ -4,11 +4,6 @@
 package import RunPlan
 package import RunVocabulary
 
-/// A person asks the engine that has the store to carry out a runbook.
-package enum StartRunRequest: Hashable, Sendable, Codable {
-    case carryOut(ManualRunOrder)
-}
-
 /// What is to be carried out; the nodes and the settings are those that the engine knows.
 package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var plan: Plan
@@ -47,26 +42,5 @@ package enum RunProgress: Hashable, Sendable, Codable {
     /// It stops where it is, and a person has to look.
     case stopped(because: String)
     /// It does not begin.
-    case refused(Refusal)
-
-    package struct Refusal: Hashable, Sendable, Codable, Error {
-        package enum Kind: String, Hashable, Sendable, Codable {
-            /// The engine drives runs of its own and takes no others.
-            case takesNone
-            /// Something of the order does not fit.
-            case askedWrongly
-            /// Who asks may not have it, or it must not be now.
-            case no
-        }
-
-        package var kind: Kind
-        package var text: String
-        package var help: String?
-
-        package init(_ kind: Kind, _ text: String, help: String? = nil) {
-            self.kind = kind
-            self.text = text
-            self.help = help
-        }
-    }
+    case refused(ControlFailure)
 }

@@ -1,0 +1,37 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// The result of a request that succeeded.
+package enum ControlResult: Hashable, Sendable {
+    /// The question of an open gate, with the digest that a vote quotes.
+    case question(run: RunID, step: StepKey, message: String, digest: String)
+    case approved(by: PersonName, step: StepKey, approvals: Int, needed: Int)
+    case denied(by: PersonName, step: StepKey)
+    /// The run is being cancelled, and these commands are being stopped.
+    case cancelling(RunID, commands: [String])
+    case settled(step: StepKey, happened: Bool)
+    case frozen
+    case unfrozen(previousState: String)
+    case explanation(String)
+
+    /// The result as a message for the operator.
+    package var text: String {
+        switch self {
+        case .question(let run, let step, let message, _):
+            "Run \(run) is waiting for approval at '\(step)':\n\(message)"
+        case .approved(let person, let step, let approvals, let needed):
+            "\(person) approved '\(step)': \(approvals) of \(needed)"
+        case .denied(let person, let step): "\(person) denied '\(step)'"
+        case .cancelling(let run, []): "run \(run) is being cancelled; no command is running"
+        case .cancelling(let run, let commands):
+            "run \(run) is being cancelled; stopping: \(commands.joined(separator: ", "))"
+        case .settled(let step, let happened):
+            "'\(step)' is settled: the command \(happened ? "happened" : "did not happen")"
+        case .frozen: "frozen: triggers and commands that change anything are blocked until 'selfheal unfreeze'"
+        case .unfrozen(let previousState): "freeze lifted; it was \(previousState)"
+        case .explanation(let text): text
+        }
+    }
+}

@@ -1,0 +1,53 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import ControlAPI
+package import ControlSocket
+
+/// The request that starts a run, as it is sent over the socket.
+package enum StartRunRequest: Hashable, Sendable, Codable {
+    case carryOut(ManualRunOrder)
+}
+
+/// A result or failure of the ``ControlAPI``, reduced to what the command line prints.
+package struct OperatorAnswer: Hashable, Sendable, Codable {
+    package var isDone: Bool
+    package var text: String
+    /// The gate's digest, in the answer to a `question`.
+    package var digest: String?
+
+    /// Performs a request, and turns a ``ControlFailure`` into a refusal; other errors are thrown.
+    package init(_ request: () async throws -> ControlResult) async throws {
+        do {
+            let result = try await request()
+            self = .done(result.text)
+            if case .question(_, _, _, let digest) = result {
+                self.digest = digest
+            }
+        } catch let failure as ControlFailure {
+            self = .refused(failure.text)
+        }
+    }
+
+    private init(isDone: Bool, text: String) {
+        self.isDone = isDone
+        self.text = text
+    }
+
+    package static func done(_ text: String) -> Self {
+        Self(isDone: true, text: text)
+    }
+
+    package static func refused(_ text: String) -> Self {
+        Self(isDone: false, text: text)
+    }
+}
+
+extension ControlLimits {
+    /// The limits of an engine's socket, with room for the plan and text of a long runbook.
+    package static var engine: Self {
+        var limits = Self()
+        limits.requestBytes = 4 << 20
+        return limits
+    }
+}
