@@ -152,10 +152,19 @@ let package = Package(
             "Analysis/RunbookTesting",
             ["CELExpressions", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookSource", "RunbookYAML"]
         ),
+        module("Analysis/RunReports", ["Monitoring", "RunCore", "RunPlan", "RunVocabulary", "RunbookSource"]),
         module("Analysis/RunReplay", ["RunCore", "RunPlan", "RunVocabulary"]),
 
         // Runtime: journals events and starts effects.
         module("Runtime/ControlAPI", ["RunPlan", "RunVocabulary"]),
+        module(
+            "Runtime/ProjectFiles",
+            [
+                "CLinux", "Doctor", "Monitoring", "RunCore", "RunPlan", "RunSimulator", "RunVocabulary",
+                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
+                "SelfhealConfiguration", "SelfhealEngine",
+            ]
+        ),
         module("Runtime/RunStorage", ["RunVocabulary"]),
         module("Runtime/RunPorts", ["RunCore", "RunPlan", "RunVocabulary"]),
         module("Runtime/RunExecutor", ["RunCore", "RunPlan", "RunPorts", "RunVocabulary"]),
@@ -165,8 +174,8 @@ let package = Package(
             [
                 "ControlAPI", "ControlSocket", "CronCalendar", "CurlTransfer", "HTTPRequests", "HostCommands",
                 "LiveProbes", "Monitoring", "Notifications", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts",
-                "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient", "SelfhealConfiguration",
-                "SocketAPI", "SystemIO",
+                "RunReports", "RunStorage", "RunVocabulary", "RunbookSource", "SQLiteStorage", "SSHClient",
+                "SelfhealConfiguration", "SocketAPI", "SystemIO",
             ]
         ),
         module(
@@ -235,10 +244,11 @@ let package = Package(
             [
                 "ArgumentParser", "CELExpressions", "CLinux", "CPages", "ControlAPI", "CurlTransfer", "Doctor",
                 "DoctorChecks", "HostCommands", "KeyTables", "LabBrokers", "LabCluster", "LanguageServer", "LiveProbes",
-                "Logging", "Monitoring", "Notifications", "Probes", "RunCore", "RunPlan", "RunPorts", "RunReplay",
-                "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary", "RunbookCompiler", "RunbookEditor",
-                "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML", "SQLiteStorage", "SSHClient",
-                "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI", "Subprocess", "SystemIO",
+                "Logging", "Monitoring", "Notifications", "Probes", "ProjectFiles", "RunCore", "RunPlan", "RunPorts",
+                "RunReplay", "RunReports", "RunSimulator", "RunStorage", "RunVerifier", "RunVocabulary",
+                "RunbookCompiler", "RunbookEditor", "RunbookLanguage", "RunbookSource", "RunbookTesting", "RunbookYAML",
+                "SQLiteStorage", "SSHClient", "SelfhealConfiguration", "SelfhealDaemon", "SelfhealEngine", "SocketAPI",
+                "Subprocess", "SystemIO",
             ]
         ),
         module("CLI/LabCluster", ["CLinux", "LabBrokers", "ProbeZooKeeper", "Probes", "RunVocabulary", "SystemIO"]),

@@ -10,7 +10,8 @@ import Testing
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
         "RunbookCompiler", "RunCore", "KeyTables",
         "RunbookEditor", "LanguageServer", "RunVerifier", "CommandReceipts", "Doctor", "SelfhealConfiguration",
-        "RunReplay", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage", "ControlAPI",
+        "RunReplay", "RunReports", "RunSimulator", "RunbookTesting", "Monitoring", "RunPorts", "RunStorage",
+        "ControlAPI",
     ]
 
     @Test(arguments: pure)

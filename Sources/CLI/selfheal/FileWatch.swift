@@ -4,6 +4,7 @@
 import ArgumentParser
 import CLinux
 import Glibc
+import ProjectFiles
 
 /// Waits for files to change.
 ///

@@ -1,6 +1,8 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import ProjectFiles
+
 /// Files that come with the program: pages and schemas, as they lie in the repository.
 ///
 /// They are found beside the program: in `share/selfheal` of where it is installed, or in the checkout it was built in. `SELFHEAL_SHARE`

@@ -3,7 +3,9 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
@@ -49,7 +51,7 @@ struct Check: ParsableCommand {
     func run() throws {
         var configuration: LoadedConfiguration?
         func load(_ files: [String]) -> [RunbookFile] {
-            let loaded = files.map { RunbookFile.loadToCheck($0, self.layers) }
+            let loaded = files.map { RunbookFile.loadToCheck($0, self.layers.sources) }
             // Of several nobody can say which one the runbooks are for.
             let configurations = loaded.compactMap(\.configuration)
             configuration = configurations.count == 1 ? configurations[0] : configurations.isEmpty ? configuration : nil

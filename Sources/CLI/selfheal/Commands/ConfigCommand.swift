@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
@@ -36,8 +37,8 @@ struct ConfigCheck: ParsableCommand {
     var strict = false
 
     func run() throws {
-        var loaded = ServiceFiles.withRunbooksChecked(
-            ServiceFiles.withMaintenanceChecked(try self.files.loadFiles(leavingOutIncompleteChannels: true))
+        var loaded = WatchRules.withRunbooksChecked(
+            WatchRules.withMaintenanceChecked(try self.files.loadFiles(leavingOutIncompleteChannels: true))
         )
         loaded.diagnostics += try self.mistakesOfOtherEnvironments(loaded)
         guard let file = loaded.files.first else {

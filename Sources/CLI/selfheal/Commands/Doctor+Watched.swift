@@ -5,6 +5,7 @@ import CurlTransfer
 import Doctor
 import LiveProbes
 import Probes
+import ProjectFiles
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -75,7 +76,7 @@ struct WatchedRunbookChecks {
         var users: [Become: Set<NodeName>] = [:]
         for plan in self.configuration.watchedRunbooks.compactMap({ RunbookFile.load($0.value).plan }) {
             let settled = ResolvedPlan(plan, by: self.configuration).plan
-            let binding = PreparedRun.binding(of: settled, requestedBy: Engine.watchName, self.configuration)
+            let binding = RunbookFit.binding(of: settled, requestedBy: Engine.watchName, self.configuration)
             for step in PlanPreview(of: binding).steps {
                 let own: BecomeChoice? = if case .run(let action) = step.state.action { action.become } else { nil }
                 let nodes = (step.targets?.candidates ?? []).filter {

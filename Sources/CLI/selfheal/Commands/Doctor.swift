@@ -9,6 +9,7 @@ import Glibc
 import HostCommands
 import LiveProbes
 import Probes
+import ProjectFiles
 import RunCore
 import RunPlan
 import RunPorts
@@ -80,7 +81,7 @@ struct DoctorCommand: AsyncParsableCommand {
         )
         examination.prerequisites =
             CredentialCheck.findings(in: configuration.inventory)
-            + ServiceFiles.findings(ofWatching: configuration, incomplete)
+            + WatchRules.findings(ofWatching: configuration, incomplete)
         let unreachable = Set(examination.hosts.filter { $0.grade == .wrong }.map(\.node))
         let limit = min(self.timeout.length, .seconds(15))
         let trial = WatchedRunbookChecks(configuration: configuration, unreachable: unreachable, timeout: limit)

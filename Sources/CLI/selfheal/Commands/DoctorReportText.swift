@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Doctor
+import RunReports
 import RunVocabulary
 
 /// What `doctor` shows at a terminal: tables of what is, then what is wrong with what to do.

@@ -4,6 +4,7 @@
 import ArgumentParser
 import CELExpressions
 import Glibc
+import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookLanguage

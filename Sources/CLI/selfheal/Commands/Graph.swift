@@ -3,7 +3,9 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookSource
 import Subprocess
@@ -64,22 +66,5 @@ struct Graph: AsyncParsableCommand {
             Terminal.say("Graphviz is not installed; run 'apt-get install graphviz', or use '--format dot'")
             throw ExitCode.weFailed
         }
-    }
-}
-
-extension RunbookFile {
-    /// The plan, or the diagnostics on standard error and exit status 1; where an answer in JSON is expected, they are that.
-    static func loadOrExit(_ path: String, _ format: OutputFormat = .text) throws -> Plan {
-        let loaded = self.load(path)
-        guard let plan = loaded.plan else {
-            switch format {
-            case .text: Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
-            case .json:
-                let diagnostics = JSONMember("diagnostics", .array(loaded.diagnostics.map(\.json)))
-                Terminal.output(JSON.object([JSONMember("proved", .bool(false)), diagnostics]).prettyText)
-            }
-            throw loaded.failure
-        }
-        return plan
     }
 }

@@ -5,6 +5,7 @@ import ArgumentParser
 import Glibc
 import KeyTables
 import LanguageServer
+import ProjectFiles
 import RunSimulator
 import RunVocabulary
 import RunbookEditor

@@ -4,8 +4,10 @@
 import ArgumentParser
 import Glibc
 import LabCluster
+import ProjectFiles
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration

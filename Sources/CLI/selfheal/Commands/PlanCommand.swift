@@ -6,6 +6,7 @@ import Glibc
 import Monitoring
 import RunCore
 import RunPlan
+import RunReports
 import RunVocabulary
 import SelfhealConfiguration
 

@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunPlan
 import RunReplay
 import RunStorage

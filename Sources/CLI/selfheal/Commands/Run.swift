@@ -3,6 +3,7 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -61,7 +62,13 @@ struct Run: AsyncParsableCommand {
         ).binding
         if self.dryRun {
             await StoreState(configuration: configuration).mentionFreeze()
-            try await DryRun(binding: binding, configuration: configuration).run()
+            try await DryRun(
+                binding: binding,
+                configuration: configuration,
+                width: Terminal.width(of: STDERR_FILENO),
+                output: Terminal.output,
+                progress: Terminal.say
+            ).run()
             return
         }
         let handed = RemoteSession(configuration, isQuiet: self.quiet)

@@ -4,8 +4,10 @@
 import ArgumentParser
 import Dispatch
 import Glibc
+import ProjectFiles
 import RunCore
 import RunPlan
+import RunReports
 import RunVerifier
 import RunVocabulary
 import SelfhealConfiguration

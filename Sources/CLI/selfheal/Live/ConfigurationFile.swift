@@ -3,10 +3,12 @@
 
 import ArgumentParser
 import Glibc
+import ProjectFiles
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 import SelfhealConfiguration
+import SelfhealEngine
 
 /// What lies upon a configuration's files.
 struct ConfigurationLayersOption: ParsableArguments {

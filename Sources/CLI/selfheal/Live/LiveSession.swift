@@ -5,8 +5,10 @@ import ArgumentParser
 import ControlAPI
 import Dispatch
 import Glibc
+import ProjectFiles
 import RunCore
 import RunPlan
+import RunReports
 import RunStorage
 import RunVocabulary
 import SelfhealConfiguration

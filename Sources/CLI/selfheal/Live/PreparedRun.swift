@@ -4,6 +4,7 @@
 import ArgumentParser
 import ControlAPI
 import Glibc
+import ProjectFiles
 import RunCore
 import RunPlan
 import RunVocabulary
@@ -17,8 +18,6 @@ import SelfhealEngine
 struct PreparedRun {
     let binding: RunBinding
     let preview: PlanPreview
-
-    private static let noRun = RunID("none")
 
     /// Binds the runbook, and ends with status 2 and all that does not fit before anything is started.
     ///
@@ -47,7 +46,7 @@ struct PreparedRun {
             secrets: try secretFiles.flatMap { try ParameterValues.secrets(parameters, files: $0, for: plan) }
         )
         let preview = PlanPreview(of: binding)
-        let misfits = self.misfits(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
+        let misfits = RunbookFit.misfits(preview, of: binding, in: loaded, configuration, incomplete: incomplete)
         try self.expectNone(misfits, in: loaded)
         return PreparedRun(binding: binding, preview: preview)
     }
@@ -79,64 +78,10 @@ struct PreparedRun {
         requestedBy requester: PersonName,
         _ configuration: SelfhealConfiguration
     ) throws {
-        try self.expectNone(self.misfits(of: plan, in: runbook, requestedBy: requester, configuration), in: runbook)
-    }
-
-    /// What does not fit of a plan that nobody starts now: its parameters have their defaults, and what an alert's label will say is not known yet.
-    static func misfits(
-        of plan: Plan,
-        in runbook: RunbookFile,
-        requestedBy requester: PersonName,
-        _ configuration: SelfhealConfiguration,
-        incomplete: [IncompleteChannel] = []
-    ) -> [Diagnostic] {
-        let binding = self.binding(of: plan, requestedBy: requester, configuration)
-        return self.misfits(PlanPreview(of: binding), of: binding, in: runbook, configuration, incomplete: incomplete)
-    }
-
-    /// A binding for a run that is not started: its parameters have their defaults.
-    static func binding(
-        of plan: Plan,
-        requestedBy requester: PersonName,
-        _ configuration: SelfhealConfiguration
-    ) -> RunBinding {
-        let defaults = plan.parameters.compactMap { parameter in parameter.defaultValue.map { (parameter.name, $0) } }
-        return RunBinding(
-            run: Self.noRun,
-            plan: plan,
-            parameters: Dictionary(defaults) { first, _ in first },
-            inventory: configuration.inventory,
-            requestedBy: requester,
-            requesterMayApprove: configuration.requesterMayApprove
+        try self.expectNone(
+            RunbookFit.misfits(of: plan, in: runbook, requestedBy: requester, configuration),
+            in: runbook
         )
-    }
-
-    private static func misfits(
-        _ preview: PlanPreview,
-        of binding: RunBinding,
-        in runbook: RunbookFile,
-        _ configuration: SelfhealConfiguration,
-        incomplete: [IncompleteChannel]
-    ) -> [Diagnostic] {
-        let fit = Preflight(
-            preview,
-            of: binding,
-            people: configuration.people,
-            channels: configuration.channels.map(\.name) + incomplete.map(\.name)
-        )
-        let roles = Set(configuration.inventory.nodes.flatMap(\.roles))
-        let misfits = fit.misfits.filter { misfit in
-            // A role that is nearly one of those there are is a slip of the pen, whatever the runbook provides for.
-            let isMeant = misfit.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false
-            return !(misfit.isWarning && isMeant && misfit.selection.map(runbook.counts) ?? false)
-        }
-        // A trigger plays no part in a run that was started manually.
-        let needs = (binding.run == Self.noRun ? preview.triggerNeeds : []) + preview.steps.flatMap(\.needs)
-        let diagnostics = misfits.map { Diagnostic($0, in: runbook) } + needs.map { Diagnostic($0, in: runbook) }
-        var reported: Set<String> = []
-        return Suppressions.applyAgain(to: diagnostics, in: runbook.file, runbook.root).inSourceOrder().filter {
-            $0.code != .unmetNeed || reported.insert($0.message).inserted
-        }
     }
 
     private static func expectNone(_ diagnostics: [Diagnostic], in runbook: RunbookFile) throws {
@@ -148,85 +93,5 @@ struct PreparedRun {
             Terminal.say("the run was not started")
             throw ExitCode.askedWrongly
         }
-    }
-}
-
-extension Diagnostic.Code {
-    static let unmetNeed = Diagnostic.Code(592)
-}
-
-extension Diagnostic {
-    fileprivate init(_ need: UnmetNeed, in runbook: RunbookFile) {
-        self.init(
-            code: .unmetNeed,
-            severity: .warning,
-            message: need.message,
-            span: runbook.file.firstWord(at: need.place),
-            help: need.help
-        )
-    }
-
-    fileprivate init(_ misfit: PreflightProblem, in runbook: RunbookFile) {
-        let selection = misfit.selection.flatMap { runbook.selections[$0] }
-        let place = runbook.place(of: misfit) ?? misfit.place.map { runbook.file.firstWord(at: $0) }
-        self.init(
-            code: Code(530),
-            severity: misfit.isWarning ? .warning : .error,
-            message: misfit.message,
-            span: place ?? selection ?? .wholeFile(runbook.file.path),
-            help: misfit.help
-        )
-    }
-}
-
-extension RunbookFile {
-    /// Whether some expression asks how many nodes a selection has: who does provides for one that is empty.
-    fileprivate func counts(_ selection: String) -> Bool {
-        self.root?.first { node in
-            node.scalar.map { $0.text.contains("size(\(selection))") || $0.text.contains("\(selection).size()") }
-                ?? false
-        } != nil
-    }
-
-    /// Where the word stands that does not fit, in the step or the selection that it is about.
-    fileprivate func place(of misfit: PreflightProblem) -> SourceSpan? {
-        guard let word = misfit.word else {
-            return nil
-        }
-        let selection = misfit.selection.flatMap { self.root?["targets"]?[$0] }.map { [$0] }
-        let step = misfit.place.flatMap { place in
-            self.root?.first { node in
-                node["id"].map { Place(line: $0.span.start.line, column: $0.span.start.column) } == place
-            }
-        }
-        let parts = selection ?? step?.mapping?.filter { $0.key.text != "id" }.map(\.value) ?? []
-        return parts.lazy.compactMap { part in part.first { $0.scalar?.text == word } }.first?.span
-    }
-}
-
-extension YAMLNode {
-    /// The first node of the tree, in the order of the text, that something holds for.
-    fileprivate func first(where holds: (YAMLNode) -> Bool) -> YAMLNode? {
-        if holds(self) {
-            return self
-        }
-        for child in self.sequence ?? self.mapping?.map(\.value) ?? [] {
-            if let found = child.first(where: holds) {
-                return found
-            }
-        }
-        return nil
-    }
-}
-
-extension SourceFile {
-    /// From a place to the end of its line's text.
-    fileprivate func firstWord(at place: Place) -> SourceSpan {
-        let line = self.utf8Range(ofLine: place.line)
-        let start = min(
-            self.utf8Offset(ofScalar: self.scalarIndex(atUTF8Offset: line.lowerBound) + place.column - 1),
-            line.upperBound
-        )
-        return self.span(utf8Range: start..<line.upperBound)
     }
 }

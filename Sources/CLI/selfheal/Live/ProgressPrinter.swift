@@ -4,6 +4,7 @@
 import Glibc
 import RunCore
 import RunPorts
+import RunReports
 import RunVocabulary
 import Synchronization
 
@@ -62,7 +63,7 @@ final class ProgressPrinter: RunObserver {
 
     private func print(_ run: RunID, _ lines: (inout Timeline) -> [Timeline.Line]) {
         let texts = self.state.withLock { state in
-            var timeline = state.timeline ?? Timeline(of: run)
+            var timeline = state.timeline ?? Timeline(of: run, width: Terminal.width(of: STDERR_FILENO))
             state.timeline = nil
             let told = lines(&timeline)
             state.timeline = timeline

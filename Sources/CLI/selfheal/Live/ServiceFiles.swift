@@ -4,10 +4,10 @@
 import ArgumentParser
 import Glibc
 import Monitoring
+import ProjectFiles
 import RunPlan
 import RunVocabulary
 import RunbookSource
-import RunbookTesting
 import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
@@ -109,7 +109,7 @@ final class ServiceFiles: Sendable {
             Terminal.say("two of the watched runbooks are called '\(name)'")
             isWrong = true
         }
-        for text in Self.problems(in: configuration.watch.maintenance, runbooks: names) {
+        for text in WatchRules.problems(in: configuration.watch.maintenance, runbooks: names) {
             Terminal.say(text)
             isWrong = true
         }
@@ -120,39 +120,6 @@ final class ServiceFiles: Sendable {
             throw ExitCode.askedWrongly
         }
         self.found.withLock { $0.isWatching = true }
-        return loaded
-    }
-
-    /// What a window names and is not there: it would hold back nothing, and nobody would notice.
-    private static func problems(in windows: [MaintenanceWindow], runbooks: [String]) -> [String] {
-        windows.flatMap { window -> [String] in
-            let zone = SystemZones.knows(window.timezone) ? [] : ["unknown time zone '\(window.timezone)'"]
-            let strangers = (window.runbooks ?? []).filter { !runbooks.contains($0) }
-            return (zone + strangers.map { "no runbook '\($0)' is watched" }).map {
-                "'watch: { maintenance: … }': \($0)"
-            }
-        }
-    }
-
-    /// With what windows name that is not there, as far as this machine and the files of the runbooks tell.
-    ///
-    /// A runbook that cannot be read is complained about by whoever checks it, and may be the one that a window names.
-    static func withMaintenanceChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
-        var loaded = loaded
-        for zone in loaded.windowNames.zones where !SystemZones.knows(zone.value) {
-            loaded.diagnostics.append(.unknownWindowZone(zone.value, at: zone.span))
-        }
-        if let configuration = loaded.configuration, !loaded.windowNames.runbooks.isEmpty {
-            let plans = configuration.watchedRunbooks.map { RunbookFile.load($0.value).plan }
-            let names = plans.compactMap { $0?.runbook }.sorted()
-            for runbook in loaded.windowNames.runbooks where !names.contains(runbook.value) && !plans.contains(nil) {
-                loaded.diagnostics.append(.unwatchedWindowRunbook(runbook.value, known: names, at: runbook.span))
-            }
-        }
-        loaded.diagnostics = loaded.diagnostics.inSourceOrder()
-        if loaded.diagnostics.hasErrors {
-            loaded.configuration = nil
-        }
         return loaded
     }
 
@@ -167,11 +134,11 @@ final class ServiceFiles: Sendable {
             throw file.failure
         }
         let plan = try PreparedRun.settle(written, by: configuration)
-        if let obstacle = Self.obstacle(toWatching: plan, configuration) {
+        if let obstacle = WatchRules.obstacle(toWatching: plan, configuration) {
             throw Refusal(text: obstacle)
         }
         try PreparedRun.expectFit(
-            of: Self.asked(plan, configuration.watch),
+            of: WatchRules.asked(plan, configuration.watch),
             in: file,
             requestedBy: Engine.watchName,
             configuration
@@ -192,20 +159,7 @@ final class ServiceFiles: Sendable {
         if let known = self.found.withLock({ $0.trials[key] }) {
             return known
         }
-        let objection: String?
-        if let tests {
-            var report = TestReport()
-            let loaded = LoadedTests.load(tests)
-            if let file = loaded.tests, let tested = loaded.plan {
-                _ = report.run(file, at: tests, of: tested)
-                objection = TrialRun.objection(toTests: report)
-            } else {
-                objection =
-                    "its tests cannot be run: \(loaded.diagnostics.first { $0.severity == .error }?.message ?? "")"
-            }
-        } else {
-            objection = TrialRun.objection(to: plan, in: configuration.inventory)
-        }
+        let objection = UnattendedStart.objection(to: plan, tests: tests, in: configuration.inventory)
         if let objection {
             Terminal.say(
                 "\(path): starts need approval despite 'autonomy: automatic', because \(objection)"

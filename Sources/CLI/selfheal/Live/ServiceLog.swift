@@ -4,6 +4,7 @@
 import ArgumentParser
 import RunCore
 import RunPorts
+import RunReports
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealDaemon

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunCore
+package import RunCore
 import RunPlan
 import RunVocabulary
 
 extension Action.Command {
     /// The whole command, as it would be typed in a shell.
-    var text: String {
+    package var text: String {
         guard case .script(let script, _) = self else {
             return self.headline
         }
@@ -15,7 +15,7 @@ extension Action.Command {
     }
 
     /// The command without the body of its script.
-    var headline: String {
+    package var headline: String {
         switch self {
         case .arguments(let words): ShellWords.join(words)
         case .script: self.environmentText + "script"
@@ -33,7 +33,7 @@ extension Action.Command {
 
 extension Action.Setting {
     /// The user, directory, environment and input of a command, where they are not the defaults.
-    var details: [String] {
+    package var details: [String] {
         [
             self.become.map { "as user \($0.user)" }, self.directory.map { "in \(ShellWords.quote($0))" },
             self.environment.isEmpty ? nil : "with \(self.environment.map(\.assignment).joined(separator: " "))",

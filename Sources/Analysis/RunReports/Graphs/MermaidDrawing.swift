@@ -4,10 +4,10 @@
 import RunVocabulary
 
 /// A drawing as a Mermaid flowchart: gates are hexagons, acts are framed twice, loops are boxes around their steps.
-struct MermaidDrawing {
+package struct MermaidDrawing {
     private var lines: [String] = ["flowchart TD"]
 
-    init(of drawing: PlanDrawing) {
+    package init(of drawing: PlanDrawing) {
         self.draw(drawing.main, indent: 1)
         for box in drawing.others {
             self.drawFramed(box, indent: 1)
@@ -19,7 +19,7 @@ struct MermaidDrawing {
         self.lines.append("  classDef gate stroke-dasharray:4")
     }
 
-    var text: String {
+    package var text: String {
         self.lines.joined(separator: "\n")
     }
 

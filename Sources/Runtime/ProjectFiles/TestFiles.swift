@@ -4,8 +4,8 @@
 import Glibc
 
 /// Finds the files of tests that a person means.
-enum TestFiles {
-    static let ending = ".test.yaml"
+package enum TestFiles {
+    package static let ending = ".test.yaml"
 
     /// Folders below folders below folders: deeper than any repository keeps its runbooks.
     private static let depthLimit = 8
@@ -14,7 +14,7 @@ enum TestFiles {
     /// A file of tests stands for itself, a runbook for the tests beside it, and a folder for all below it.
     ///
     /// - Returns: nothing when there is neither such a file nor such a folder, with the reason.
-    static func find(_ path: String) -> Result<[String], TextFile.Problem> {
+    package static func find(_ path: String) -> Result<[String], TextFile.Problem> {
         if self.isFolder(path) {
             var files: [String] = []
             self.collect(path == "." ? "" : path, depth: 0, &files)
@@ -31,7 +31,7 @@ enum TestFiles {
     }
 
     /// Where the tests of a runbook lie, if it has any; nothing for what is no runbook's file.
-    static func beside(_ runbook: String) -> String? {
+    package static func beside(_ runbook: String) -> String? {
         guard !runbook.hasSuffix(self.ending), runbook.hasSuffix(".yaml") else {
             return nil
         }
@@ -50,7 +50,7 @@ enum TestFiles {
     }
 
     /// Sorted, so that a report does not depend on the file system.
-    static func names(in folder: String) -> [String] {
+    package static func names(in folder: String) -> [String] {
         guard let stream = opendir(folder) else {
             return []
         }

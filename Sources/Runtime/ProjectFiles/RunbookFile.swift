@@ -1,31 +1,30 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ArgumentParser
-import RunPlan
+package import RunPlan
 import RunSimulator
 import RunVocabulary
 import RunbookCompiler
 import RunbookEditor
 import RunbookLanguage
-import RunbookSource
+package import RunbookSource
 import RunbookTesting
 import RunbookYAML
-import SelfhealConfiguration
+package import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
 /// A runbook's file with everything that is wrong with it, and its plan if nothing is.
-struct RunbookFile {
-    let file: SourceFile
-    private(set) var diagnostics: [Diagnostic]
-    let plan: Plan?
+package struct RunbookFile {
+    package let file: SourceFile
+    package private(set) var diagnostics: [Diagnostic]
+    package let plan: Plan?
     /// Where the names below `targets:` stand.
     var selections: [String: SourceSpan] = [:]
     /// What it is called in a summary, if it is a configuration and no runbook at all.
-    var configurationSummary: String?
+    package var configurationSummary: String?
     /// The configuration that it is, if it is one without an error.
-    private(set) var configuration: LoadedConfiguration?
+    package private(set) var configuration: LoadedConfiguration?
     /// The files of the runbooks that it calls, as far as they were read.
     var called: [SourceFile] = []
     /// Kept, because a command that ends need not take a tree of a million nodes apart.
@@ -35,17 +34,17 @@ struct RunbookFile {
     var root: YAMLNode? { self.checked?.root }
 
     /// Every file that a diagnostic may be about.
-    var files: [SourceFile] {
+    package var files: [SourceFile] {
         [self.file] + self.called
     }
 
-    /// What a command ends with that needs a plan: a file that is not there is another mistake than one that is wrong.
-    var failure: ExitCode {
-        self.diagnostics.contains { $0.code == Diagnostic.Code(100) } ? .askedWrongly : .answerIsNo
+    /// Whether the file could not be read at all.
+    package var isUnreadable: Bool {
+        self.diagnostics.contains { $0.code == Diagnostic.Code(100) }
     }
 
     /// Reads, parses and compiles; an unreadable file is a diagnostic like any other mistake.
-    static func load(_ path: String) -> RunbookFile {
+    package static func load(_ path: String) -> RunbookFile {
         switch TextFile.read(path) {
         case .failure(let problem):
             let file = SourceFile(path: path, text: "")
@@ -55,7 +54,7 @@ struct RunbookFile {
     }
 
     /// Like ``load(_:)``; a configuration, a scenario or a file of tests is checked as such.
-    static func loadToCheck(_ path: String, _ layers: ConfigurationLayersOption) -> RunbookFile {
+    package static func loadToCheck(_ path: String, _ sources: ConfigurationSources) -> RunbookFile {
         guard case .success(let bytes) = TextFile.read(path) else {
             return self.load(path)
         }
@@ -85,16 +84,16 @@ struct RunbookFile {
         // Where files are checked, as in a repository, the secrets of channels need not be.
         let loaded = SelfhealConfiguration.load(
             document,
-            from: layers.sources,
+            from: sources,
             baseFolder: TextFile.folder(of: path),
             leavingOutIncompleteChannels: true
         )
-        let checked = ServiceFiles.withMaintenanceChecked(loaded)
+        let checked = WatchRules.withMaintenanceChecked(loaded)
         return self.of(checked, checked.files.first ?? document.file)
     }
 
     /// A configuration with the files that it is put together from.
-    static func of(_ loaded: LoadedConfiguration, _ file: SourceFile) -> RunbookFile {
+    package static func of(_ loaded: LoadedConfiguration, _ file: SourceFile) -> RunbookFile {
         RunbookFile(
             file: file,
             diagnostics: loaded.diagnostics,
@@ -106,13 +105,13 @@ struct RunbookFile {
     }
 
     /// With what the configuration lacks for the runbook, if it is one without an error.
-    func compared(with loaded: LoadedConfiguration) -> RunbookFile {
+    package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
         guard let plan = self.plan, let configuration = loaded.configuration else {
             return self
         }
         var compared = self
         let settled = ResolvedPlan(plan, by: configuration).plan
-        compared.diagnostics += PreparedRun.misfits(
+        compared.diagnostics += RunbookFit.misfits(
             of: settled,
             in: self,
             requestedBy: "nobody",
@@ -165,7 +164,7 @@ struct RunbookFile {
 private final class CalledFiles: Sendable {
     private let state: Mutex<[String: SourceFile]> = Mutex([:])
 
-    var files: [SourceFile] {
+    package var files: [SourceFile] {
         self.state.withLock { $0.values.sorted { $0.path < $1.path } }
     }
 

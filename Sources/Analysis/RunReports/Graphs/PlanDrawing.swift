@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunPlan
+package import RunPlan
 import RunVocabulary
 
 /// What is drawn of a plan, whatever language it is then written in.
-struct PlanDrawing {
+package struct PlanDrawing {
     struct Box {
         let id: String
         let title: String
@@ -65,7 +65,7 @@ struct PlanDrawing {
     /// All of them, for the end of the drawing: both languages take a step into the box in which an arrow names it.
     var arrows: [Arrow] { ([self.main] + self.others).flatMap(\.allArrows) }
 
-    init(of plan: Plan) {
+    package init(of plan: Plan) {
         self.title = plan.title
         var drawer = Drawer(plan: plan)
         self.main = drawer.box(Plan.main, title: plan.runbook, loop: nil)
@@ -82,7 +82,7 @@ private struct Drawer {
     /// The longest condition on an arrow.
     private static let labelLimit = 60
 
-    init(plan: Plan) {
+    package init(plan: Plan) {
         self.plan = plan
     }
 
@@ -246,13 +246,13 @@ extension PlanState {
 
 extension String {
     /// At most `limit` characters on one line.
-    func shortened(to limit: Int) -> String {
+    package func shortened(to limit: Int) -> String {
         let line = self.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         return line.count <= limit ? line : line.prefix(limit - 1) + "…"
     }
 
     /// About `limit` characters on one line, with whole words of both ends: conditions of one step often begin alike.
-    func shortenedInside(to limit: Int) -> String {
+    package func shortenedInside(to limit: Int) -> String {
         let line = self.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let ends = [
             line.prefix(limit / 2).split(separator: " ").dropLast(),
@@ -262,7 +262,7 @@ extension String {
     }
 
     /// Lines of about `width` characters, broken between words.
-    func wrapped(to width: Int) -> [String] {
+    package func wrapped(to width: Int) -> [String] {
         var lines: [String] = []
         for word in self.split(whereSeparator: \.isWhitespace) {
             if let last = lines.last, last.count + word.count < width {

@@ -1,16 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Doctor
-import Monitoring
-import RunPlan
+package import Doctor
+package import Monitoring
+package import RunPlan
+import RunVocabulary
 import RunbookSource
-import SelfhealConfiguration
+package import SelfhealConfiguration
 import SelfhealEngine
 
 /// What keeps a runbook from being watched, for `serve`, which then watches nothing, and for whoever wants to know before.
-extension ServiceFiles {
-    static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
+package enum WatchRules {
+    package static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
         if let obstacle = plan.obstacleToWatching(configuration.watch) {
             return obstacle
         }
@@ -31,13 +32,46 @@ extension ServiceFiles {
     }
 
     /// With the gate in front, the people and channels of `watch:` are compared with the configuration like a runbook's own.
-    static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
+    package static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
         plan.autonomy == .observe || watch.askFrom.isEmpty
             ? plan : plan.asking(watch.askFrom, for: watch.askFor, telling: watch.channels, because: "May it start?")
     }
 
+    /// What a window names and is not there: it would hold back nothing, and nobody would notice.
+    package static func problems(in windows: [MaintenanceWindow], runbooks: [String]) -> [String] {
+        windows.flatMap { window -> [String] in
+            let zone = SystemZones.knows(window.timezone) ? [] : ["unknown time zone '\(window.timezone)'"]
+            let strangers = (window.runbooks ?? []).filter { !runbooks.contains($0) }
+            return (zone + strangers.map { "no runbook '\($0)' is watched" }).map {
+                "'watch: { maintenance: … }': \($0)"
+            }
+        }
+    }
+
+    /// With what windows name that is not there, as far as this machine and the files of the runbooks tell.
+    ///
+    /// A runbook that cannot be read is complained about by whoever checks it, and may be the one that a window names.
+    package static func withMaintenanceChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
+        var loaded = loaded
+        for zone in loaded.windowNames.zones where !SystemZones.knows(zone.value) {
+            loaded.diagnostics.append(.unknownWindowZone(zone.value, at: zone.span))
+        }
+        if let configuration = loaded.configuration, !loaded.windowNames.runbooks.isEmpty {
+            let plans = configuration.watchedRunbooks.map { RunbookFile.load($0.value).plan }
+            let names = plans.compactMap { $0?.runbook }.sorted()
+            for runbook in loaded.windowNames.runbooks where !names.contains(runbook.value) && !plans.contains(nil) {
+                loaded.diagnostics.append(.unwatchedWindowRunbook(runbook.value, known: names, at: runbook.span))
+            }
+        }
+        loaded.diagnostics = loaded.diagnostics.inSourceOrder()
+        if loaded.diagnostics.hasErrors {
+            loaded.configuration = nil
+        }
+        return loaded
+    }
+
     /// With every runbook of the configuration that `serve` would not watch.
-    static func withRunbooksChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
+    package static func withRunbooksChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
         guard let configuration = loaded.configuration else {
             return loaded
         }
@@ -54,7 +88,7 @@ extension ServiceFiles {
     }
 
     /// The reasons why a watched runbook cannot work with this configuration, for `doctor`.
-    static func findings(
+    package static func findings(
         ofWatching configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]
     ) -> [Finding] {
@@ -79,7 +113,7 @@ extension ServiceFiles {
         if let obstacle = self.obstacle(toWatching: settled.plan, configuration) {
             return settled.diagnostics + [.unwatchableRunbook(path, obstacle)]
         }
-        let misfits = PreparedRun.misfits(
+        let misfits = RunbookFit.misfits(
             of: self.asked(settled.plan, configuration.watch),
             in: file,
             requestedBy: Engine.watchName,

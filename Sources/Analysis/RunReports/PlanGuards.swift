@@ -1,14 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Monitoring
-import RunCore
-import RunPlan
+package import Monitoring
+package import RunCore
+package import RunPlan
 import RunVocabulary
 
 /// What the engine looks at right before each command that takes a node down, as far as a plan can tell.
-enum PlanGuards {
-    static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: MonitorSettings) -> [String] {
+package enum PlanGuards {
+    package static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: MonitorSettings) -> [String] {
         let (inventory, panicThreshold) = (binding.inventory, watch.panicThreshold)
         var lines: [String] = []
         var isOfCompany = false

@@ -7,13 +7,13 @@ import RunVocabulary
 ///
 /// Shapes carry the meaning and colours repeat it: gates are hexagons, acts are framed twice and name their effect, choices are diamonds, messages
 /// are notes, ends are ovals, and what is inside a loop has a frame around it. Dashed arrows are outcomes short of success.
-struct DOTDrawing {
+package struct DOTDrawing {
     private var lines: [String] = []
 
     private static let labelWidth = 30
     private static let arrowWidth = 26
 
-    init(of drawing: PlanDrawing) {
+    package init(of drawing: PlanDrawing) {
         self.lines = [
             "digraph {",
             "  graph [label=\(Self.quoted(drawing.title)), labelloc=t, fontname=\"Helvetica\", fontsize=18, "
@@ -31,7 +31,7 @@ struct DOTDrawing {
         self.lines.append("}")
     }
 
-    var text: String {
+    package var text: String {
         self.lines.joined(separator: "\n")
     }
 

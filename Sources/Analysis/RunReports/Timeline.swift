@@ -1,17 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import Glibc
-import RunCore
+package import RunCore
 import RunPlan
-import RunVocabulary
+package import RunVocabulary
 
 /// Says in one line each what happened in a run, for live progress and for `show`.
 ///
 /// It is fed the events and effects of a run in their order, and remembers only what a line needs from before: when a step was entered, what a
 /// command was called, and what a probe saw.
-struct Timeline {
-    enum Weight {
+package struct Timeline {
+    package enum Weight {
         /// A step begins or ends, people are asked, the run ends.
         case main
         /// What happens inside a step.
@@ -20,20 +19,22 @@ struct Timeline {
         case alarm
     }
 
-    struct Line {
-        var at: Instant
-        var weight: Weight
-        var text: String
+    package struct Line {
+        package var at: Instant
+        package var weight: Weight
+        package var text: String
     }
 
     /// How much of a command or a reason fits on a line, with what stands before it.
-    private static let room = max(60, Terminal.width(of: STDERR_FILENO) - 40)
+    private let room: Int
 
     private let run: RunID
     /// Whether what a command printed is shown below its end; live it has been seen by then.
     var showsOutput = false
 
-    init(of run: RunID) {
+    /// Creates a timeline for a terminal with `width` columns.
+    package init(of run: RunID, width: Int = 120) {
+        self.room = max(60, width - 40)
         self.run = run
     }
 
@@ -48,8 +49,8 @@ struct Timeline {
     /// What the probe saw that the step came to its end by, if it did.
     private var seen: [ProbeReport] = []
 
-    mutating func lines(for event: RunEvent) -> [Line] {
-        let at = event.moment
+    package mutating func lines(for event: RunEvent) -> [Line] {
+        package let at = event.moment
         self.seen = if case .probed(_, let reports, _) = event { reports } else { [] }
         switch event {
         case .started: return [Line(at: at, weight: .main, text: "the run starts")]
@@ -85,7 +86,7 @@ struct Timeline {
         }
     }
 
-    mutating func lines(for effect: RunEffect, at: Instant) -> [Line] {
+    package mutating func lines(for effect: RunEffect, at: Instant) -> [Line] {
         switch effect {
         case .act(let act), .inquire(let act):
             self.acts[act.effect] = act
@@ -167,7 +168,7 @@ struct Timeline {
 
     private func line(for step: StepKey, _ outcome: Outcome, _ reason: String?, at: Instant) -> Line {
         let isFine = outcome == .succeeded || outcome == .skipped
-        let why = reason.map { ": \($0.shortened(to: isFine ? Self.room : max(240, Self.room)))" } ?? ""
+        let why = reason.map { ": \($0.shortened(to: isFine ? self.room : max(240, self.room)))" } ?? ""
         let span = self.entered[step].map { at.elapsed(since: $0) } ?? .zero
         let took = span == .zero ? "" : " in \(span.rounded)"
         let verb = self.verbs[step] ?? ""
@@ -190,7 +191,7 @@ struct Timeline {
     }
 
     /// The host that a command is for, if it is for one.
-    func target(of effect: EffectID) -> NodeName? {
+    package func target(of effect: EffectID) -> NodeName? {
         self.acts[effect]?.target
     }
 
@@ -199,19 +200,19 @@ struct Timeline {
             return effect.text
         }
         let attempt = act.attempt > 1 ? ", attempt \(act.attempt)" : ""
-        return "\(act.summary.shortened(to: Self.room)) on \(act.target?.text ?? "this machine")\(attempt)"
+        return "\(act.summary.shortened(to: self.room)) on \(act.target?.text ?? "this machine")\(attempt)"
     }
 }
 
 extension Timeline.Line {
     /// `T+1m30s  text`, with the time since the start of the run.
-    func text(since start: Instant) -> String {
+    package func text(since start: Instant) -> String {
         let span = self.at.elapsed(since: start)
         return self.text(labelled: "T+\(span == .zero ? "0s" : span.rounded)", width: 11)
     }
 
     /// `2026-11-21 03:42:10 UTC  text`.
-    var textWithMoment: String {
+    package var textWithMoment: String {
         self.text(labelled: CalendarText.utc(self.at), width: 25)
     }
 
@@ -233,7 +234,7 @@ extension Action {
 }
 
 extension CommandReport.Ending {
-    var text: String {
+    package var text: String {
         switch self {
         case .exited(status: 0): "done"
         case .exited(let status): "exit status \(status)"
@@ -247,7 +248,7 @@ extension CommandReport.Ending {
 }
 
 extension Ignored {
-    var text: String {
+    package var text: String {
         switch self {
         case .alreadyEnded: "ignored: the run has ended"
         case .notWaitedFor(let what): "ignored: \(what)"

@@ -5,17 +5,17 @@ import CLinux
 import Glibc
 
 /// Files that a person names: read whole, within a bound.
-enum TextFile {
-    struct Problem: Error {
-        let reason: String
+package enum TextFile {
+    package struct Problem: Error {
+        package let reason: String
         /// Whether there is no such file.
-        var isMissing = false
+        package var isMissing = false
     }
 
     /// Above what any of our formats allows, so that the format's own limit speaks first.
     private static let sizeLimit = 64 << 20
 
-    static func read(_ path: String) -> Result<[UInt8], Problem> {
+    package static func read(_ path: String) -> Result<[UInt8], Problem> {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
             return .failure(self.lastProblem)
@@ -42,7 +42,7 @@ enum TextFile {
     }
 
     /// Like ``read(_:)`` for a path that a file names rather than a person: a pipe or a device would be waited for.
-    static func readStored(_ path: String) -> Result<[UInt8], Problem> {
+    package static func readStored(_ path: String) -> Result<[UInt8], Problem> {
         var status = stat()
         guard stat(path, &status) == 0 else {
             return .failure(self.lastProblem)
@@ -54,7 +54,7 @@ enum TextFile {
     }
 
     /// What the file says, or nothing when it cannot be read any more.
-    static func text(of path: String) -> String {
+    package static func text(of path: String) -> String {
         switch self.read(path) {
         case .success(let bytes): String(decoding: bytes, as: UTF8.self)
         case .failure: ""
@@ -68,7 +68,7 @@ enum TextFile {
 
 extension TextFile {
     /// The folder a file lies in, as its path names it.
-    static func folder(of path: String) -> String {
+    package static func folder(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else {
             return "."
         }

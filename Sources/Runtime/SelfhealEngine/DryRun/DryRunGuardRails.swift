@@ -6,7 +6,6 @@ import RunCore
 import RunPlan
 import RunVocabulary
 import SelfhealConfiguration
-import SelfhealEngine
 
 /// Applies the live engine's guard rails to the actions of a dry run.
 struct DryRunGuardRails {

@@ -1,33 +1,50 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import ArgumentParser
 import CurlTransfer
 import LiveProbes
 import Monitoring
 import Probes
 import RunCore
-import RunPlan
+package import RunPlan
 import RunPorts
+import RunReports
 import RunVocabulary
 import SSHClient
-import SelfhealConfiguration
-import SelfhealEngine
+package import SelfhealConfiguration
 import SystemIO
 
 /// Runs a runbook's probes and decisions against the real cluster, and prints the commands instead of sending them.
 ///
 /// It assumes that approvers agree and that commands succeed, and says so. It stops where the run would read the result of a command,
 /// or probe a cluster that a command would have changed.
-struct DryRun {
+package struct DryRun {
     /// A runbook that loops over probes alone would otherwise never end.
     private static let eventLimit = 10_000
     private static let stopAdvice = "a dry run executes no commands; 'selfheal plan' shows every branch"
 
-    let binding: RunBinding
-    let configuration: SelfhealConfiguration
+    private let binding: RunBinding
+    private let configuration: SelfhealConfiguration
+    private let width: Int
+    private let output: (String) -> Void
+    private let progress: (String) -> Void
 
-    func run() async throws {
+    /// Creates a dry run; `output` receives what the run would do, and `progress` its timeline, shortened for `width` columns.
+    package init(
+        binding: RunBinding,
+        configuration: SelfhealConfiguration,
+        width: Int,
+        output: @escaping (String) -> Void,
+        progress: @escaping (String) -> Void
+    ) {
+        self.binding = binding
+        self.configuration = configuration
+        self.width = width
+        self.output = output
+        self.progress = progress
+    }
+
+    package func run() async throws {
         try DescriptorLimit.raise(forNodes: self.binding.inventory.nodes.count)
         let prober = try SocketProber()
         let client = try SSHClient()
@@ -46,7 +63,7 @@ struct DryRun {
         let probes = AdmissionProbes(eyes, in: self.binding.inventory, timeout: self.configuration.watch.timeout)
         var walk = Walk(
             assumed: AssumedResults(in: self.binding.plan),
-            timeline: Timeline(of: self.binding.run),
+            timeline: Timeline(of: self.binding.run, width: self.width),
             guardRails: await DryRunGuardRails(self.binding, self.configuration, probes: probes, now: clock.now)
         )
         for _ in 0..<Self.eventLimit where walk.end == nil {
@@ -77,10 +94,10 @@ struct DryRun {
         await prober.shutdown()
         let end = walk.end ?? (inbox.isEmpty ? "nothing more would happen" : "stopped after \(Self.eventLimit) events")
         let gates = walk.gates.map { "'\($0)'" }.joined(separator: ", ")
-        Terminal.output("dry run: \(end)\(gates.isEmpty ? "" : "; this assumes approval at \(gates)")")
+        self.output("dry run: \(end)\(gates.isEmpty ? "" : "; this assumes approval at \(gates)")")
         if !walk.assumed.steps.isEmpty {
             let steps = walk.assumed.steps.map { "'\($0)'" }.joined(separator: ", ")
-            Terminal.output("not executed, and assumed to succeed: \(steps)")
+            self.output("not executed, and assumed to succeed: \(steps)")
         }
     }
 
@@ -141,33 +158,33 @@ struct DryRun {
             let verdict = await walk.guardRails.judge(act)
             if case .refused(let reason) = verdict {
                 walk.wasRefused = true
-                Terminal.output("would refuse on \(place): \(command): \(reason)")
+                self.output("would refuse on \(place): \(command): \(reason)")
                 let report = CommandReport(.notSent(reason: reason))
                 return [.began(act.effect, at: clock.now), .ended(act.effect, report, at: clock.now)]
             }
             walk.acted.insert(act.step)
             walk.didAct = walk.didAct || act.effectClass.changesTheWorld
-            Terminal.output("would run on \(place): \(command)")
+            self.output("would run on \(place): \(command)")
             if walk.assumed.isBranching(on: act) {
                 walk.end = "stopped at '\(act.step)': its exit status decides the next step, and \(Self.stopAdvice)"
                 return nil
             }
             if case .undetermined = verdict {
-                Terminal.output("determined later: whether the guard rails allow this after the earlier commands")
+                self.output("determined later: whether the guard rails allow this after the earlier commands")
             }
             return [
                 .began(act.effect, at: clock.now),
                 .ended(act.effect, walk.assumed.assumeSuccess(of: act), at: clock.now),
             ]
         case .tell(let notice):
-            Terminal.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
+            self.output("would notify \(notice.channels.joined(separator: ", ")): \(notice.message)")
             let deliveries = notice.channels.map { Delivery(channel: $0, failure: nil) }
             return [.told(notice.id, deliveries: deliveries, at: clock.now)]
         case .openGate(let gate):
             let who = gate.from.map(\.text).joined(separator: ", ")
-            Terminal.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")
+            self.output("would request \(gate.needed.counted("approval")) from \(who):\n\(gate.message)")
             walk.gates.append(gate.step.text)
-            Terminal.output("assuming that it is approved:")
+            self.output("assuming that it is approved:")
             return self.approvals(of: gate, at: clock.now)
         case .finish(let outcome, let reason):
             walk.end = "the run would end as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
@@ -180,7 +197,7 @@ struct DryRun {
                 return nil
             }
             for line in walk.timeline.lines(for: effect, at: clock.now) {
-                Terminal.say(line.text)
+                self.progress(line.text)
             }
             return nil
         case .inquire, .stop, .closeGate: return nil

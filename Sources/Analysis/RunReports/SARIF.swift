@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-import RunVocabulary
-import RunbookSource
+package import RunVocabulary
+package import RunbookSource
 
 /// Diagnostics as a SARIF 2.1.0 log, which code hosts and review tools read.
-enum SARIF {
-    static func log(
+package enum SARIF {
+    package static func log(
         _ diagnostics: [Diagnostic],
         files: [SourceFile],
         version: String,

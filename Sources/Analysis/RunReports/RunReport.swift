@@ -1,0 +1,130 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunCore
+package import RunPlan
+package import RunVocabulary
+
+/// A run told from its journal.
+package struct RunReport {
+    package struct Chapter {
+        package let event: RunEvent
+        package let effects: [RunEffect]
+    }
+
+    /// How it is told.
+    package struct Manner {
+        var isBrief: Bool
+        /// With the time of day in place of the time since the start.
+        var isAbsolute: Bool
+        /// Whether an engine has the store.
+        var isDriven: Bool
+        var width: Int
+
+        package init(isBrief: Bool, isAbsolute: Bool, isDriven: Bool, width: Int) {
+            self.isBrief = isBrief
+            self.isAbsolute = isAbsolute
+            self.isDriven = isDriven
+            self.width = width
+        }
+    }
+
+    private let binding: RunBinding
+    package private(set) var chapters: [Chapter] = []
+    private var machine: RunMachine
+    /// Where the journal contradicts the plan.
+    package private(set) var problem: String?
+
+    package var run: RunID { self.binding.run }
+
+    package init(binding: RunBinding, events: [RunEvent]) {
+        self.binding = binding
+        self.machine = RunMachine(binding: binding)
+        let mismatch = VoteMismatch.first(in: events, of: binding)
+        for (index, event) in events.enumerated() {
+            if let mismatch, mismatch.record == index + 1 {
+                self.problem = "record \(mismatch.record): \(mismatch.message)"
+                return
+            }
+            do {
+                self.chapters.append(Chapter(event: event, effects: try self.machine.handle(event)))
+            } catch {
+                self.problem = "record \(index + 1): \(error.message)"
+                return
+            }
+        }
+    }
+
+    package func text(requestedAt: Instant, planDigest: String, _ manner: Manner) -> String {
+        let start = self.chapters.first?.event.moment
+        var lines = [
+            "run          \(self.run)",
+            "runbook      \(self.binding.plan.runbook): \(self.binding.plan.title)",
+            "requested    by \(self.binding.requestedBy) at \(CalendarText.utc(requestedAt))",
+            "started      \(start.map { CalendarText.utc($0) } ?? "not yet")",
+            "cluster      \(self.binding.inventory.clusterName)",
+            "plan         \(planDigest)",
+        ]
+        let parameters = self.binding.shownParameters.map { "\($0.name)=\($0.text.printable)" }
+        if !parameters.isEmpty {
+            lines.append("parameters   \(parameters.joined(separator: ", "))")
+        }
+        let settings = (self.binding.plan.settings ?? []).map { "\($0.name)=\($0.value.text)" }
+        if !settings.isEmpty {
+            lines.append("settings     \(settings.joined(separator: ", "))")
+        }
+        let nobody = manner.isDriven ? "" : "; interrupted, continue it with 'selfheal resume \(self.run)'"
+        let left = LeftInDoubt(
+            run: self.run,
+            runbook: self.binding.plan.runbook,
+            doubts: self.machine.leftInDoubt
+        )
+        lines.append("outcome      \(self.machine.outcome?.rawValue ?? "unfinished: \(self.standing)\(nobody)")")
+        if !left.doubts.isEmpty {
+            lines.append("in doubt     \(left.text)")
+        }
+        lines.append("")
+        var timeline = Timeline(of: self.run, width: manner.width)
+        timeline.showsOutput = true
+        let origin = start ?? requestedAt
+        for chapter in self.chapters {
+            var told = timeline.lines(for: chapter.event)
+            for effect in chapter.effects {
+                told += timeline.lines(for: effect, at: chapter.event.moment)
+            }
+            for line in told {
+                if manner.isBrief, case .detail = line.weight {
+                    continue
+                }
+                lines.append(manner.isAbsolute ? line.textWithMoment : line.text(since: origin))
+            }
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    /// What a run that has not ended waits for.
+    private var standing: String {
+        if let doubt = self.machine.doubts.first {
+            return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"
+        }
+        if let gate = self.machine.openGates.first {
+            return "waiting for approval at \(gate.gate.step)"
+        }
+        return "at \(self.machine.stepsUnderWay.last?.text ?? "the start")"
+    }
+
+    /// The journal's records, each with the lines for its effects.
+    package var records: JSON {
+        let records = self.chapters.map { chapter -> JSON in
+            let record = chapter.event.record
+            let body = (try? JSON(parsing: record.body)) ?? .null
+            var timeline = Timeline(of: self.run)
+            let notes = chapter.effects.flatMap { timeline.lines(for: $0, at: record.at) }.map { JSON.string($0.text) }
+            return .object([
+                JSONMember("kind", .string(record.kind)), JSONMember("at", .int(record.at.milliseconds)),
+                JSONMember("body", body), JSONMember("then", .array(notes)),
+            ])
+        }
+        return .array(records)
+    }
+}

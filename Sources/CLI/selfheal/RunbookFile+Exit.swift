@@ -1,0 +1,30 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import ArgumentParser
+import ProjectFiles
+import RunPlan
+import RunVocabulary
+import RunbookSource
+
+extension RunbookFile {
+    /// The exit status of a command that needs a plan and has none.
+    var failure: ExitCode {
+        self.isUnreadable ? .askedWrongly : .answerIsNo
+    }
+
+    /// The plan, or the diagnostics on standard error and exit status 1; where an answer in JSON is expected, they are that.
+    static func loadOrExit(_ path: String, _ format: OutputFormat = .text) throws -> Plan {
+        let loaded = self.load(path)
+        guard let plan = loaded.plan else {
+            switch format {
+            case .text: Terminal.say(DiagnosticRenderer(files: loaded.files).render(loaded.diagnostics))
+            case .json:
+                let diagnostics = JSONMember("diagnostics", .array(loaded.diagnostics.map(\.json)))
+                Terminal.output(JSON.object([JSONMember("proved", .bool(false)), diagnostics]).prettyText)
+            }
+            throw loaded.failure
+        }
+        return plan
+    }
+}

@@ -1,0 +1,53 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Monitoring
+import RunReports
+package import RunStorage
+import RunVocabulary
+import SQLiteStorage
+package import SelfhealConfiguration
+
+/// Who has the store, and whether somebody holds everything back: what more than one command has to mention.
+package struct StoreState {
+    let configuration: SelfhealConfiguration
+
+    package init(configuration: SelfhealConfiguration) {
+        self.configuration = configuration
+    }
+
+    /// The process that drives what is driven, if one does.
+    package var engine: Int32? {
+        StoreStatus.engine(ofStoreIn: self.configuration.storeFolder)
+    }
+
+    /// Who holds everything back, since when and why; nothing where nobody does, or where there is no store yet.
+    package func freeze() async -> String? {
+        await self.currentFreeze()?.standing
+    }
+
+    func currentFreeze() async -> Freeze? {
+        await self.read { try await FreezeStore(store: $0).current() } ?? nil
+    }
+
+    /// The time of each target's last change within the window; empty if there is no store yet.
+    func lastChanges(within window: Milliseconds, before now: Instant) async -> [NodeName: Instant] {
+        await self.read { try await $0.lastChanges(within: window, before: now) } ?? [:]
+    }
+
+    package func read<Value: Sendable>(_ body: (any Store) async throws -> Value) async -> Value? {
+        guard let store = try? SQLiteStore.open(folder: self.configuration.storeFolder, mode: .readOnly) else {
+            return nil
+        }
+        let value = try? await body(store)
+        await store.close()
+        return value
+    }
+}
+
+extension Freeze {
+    /// `frozen by ada since 2026-11-21 03:42:10 UTC: change 1234`.
+    fileprivate var standing: String {
+        "frozen by \(self.by) since \(CalendarText.utc(self.since)): \(self.because)"
+    }
+}
