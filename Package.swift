@@ -182,7 +182,7 @@ let package = Package(
             "Runtime/SelfhealDaemon",
             [
                 "ControlAPI", "HTTPService", "Logging", "Monitoring", "Notifications", "RunCore", "RunPlan", "RunPorts",
-                "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
+                "RunReports", "RunStorage", "RunVocabulary", "SelfhealConfiguration", "SelfhealEngine", "SystemIO",
             ]
         ),
 
@@ -446,8 +446,8 @@ let package = Package(
         tests(
             "SelfhealEngineTests",
             [
-                "ControlAPI", "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunStorage",
-                "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
+                "ControlAPI", "ControlSocket", "Monitoring", "RunCore", "RunPlan", "RunPorts", "RunReports",
+                "RunStorage", "RunTestSupport", "RunVocabulary", "RunbookSource", "RunbookYAML", "SQLiteStorage",
                 "SelfhealConfiguration", "SelfhealEngine", "SocketAPI", "SystemIO", "TestSupport",
             ]
         ),

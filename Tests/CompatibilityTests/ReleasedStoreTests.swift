@@ -6,6 +6,7 @@ import RunCore
 import RunPlan
 import RunStorage
 import RunVocabulary
+import SQLiteStorage
 import SelfhealEngine
 import Testing
 

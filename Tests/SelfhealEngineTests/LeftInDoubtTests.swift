@@ -7,6 +7,7 @@ import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
+import RunReports
 import RunStorage
 import RunTestSupport
 import RunVocabulary

@@ -50,7 +50,7 @@ package struct Timeline {
     private var seen: [ProbeReport] = []
 
     package mutating func lines(for event: RunEvent) -> [Line] {
-        package let at = event.moment
+        let at = event.moment
         self.seen = if case .probed(_, let reports, _) = event { reports } else { [] }
         switch event {
         case .started: return [Line(at: at, weight: .main, text: "the run starts")]

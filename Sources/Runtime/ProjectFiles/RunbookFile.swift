@@ -182,7 +182,7 @@ private final class CalledFiles: Sendable {
 }
 
 extension Diagnostic {
-    static func unreadableFile(_ path: String, _ reason: String) -> Self {
+    package static func unreadableFile(_ path: String, _ reason: String) -> Self {
         Self(
             code: Code(100),
             severity: .error,

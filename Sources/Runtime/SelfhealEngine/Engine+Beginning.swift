@@ -5,6 +5,7 @@ import HostCommands
 import Monitoring
 package import RunPlan
 package import RunPorts
+import RunReports
 import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration

@@ -13,6 +13,7 @@ import RunCore
 import RunExecutor
 package import RunPlan
 package import RunPorts
+import RunReports
 package import RunStorage
 package import RunVocabulary
 import SQLiteStorage

@@ -13,6 +13,7 @@ import RunStorage
 import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
+import SocketAPI
 
 /// One run in the foreground: an engine of its own, live progress, Ctrl-C, and approvals at the terminal.
 struct LiveSession {

@@ -7,6 +7,7 @@ import Monitoring
 import RunCore
 import RunPlan
 import RunPorts
+import RunReports
 import RunVocabulary
 import SelfhealEngine
 import Synchronization

@@ -4,6 +4,7 @@
 package import ControlAPI
 import RunCore
 package import RunPlan
+import RunReports
 import RunVocabulary
 import RunbookSource
 import SelfhealConfiguration
