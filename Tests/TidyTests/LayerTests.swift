@@ -1,0 +1,44 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Testing
+
+/// Checks the dependencies between the layers that ARCHITECTURE.md lists.
+@Suite struct LayerTests {
+    /// The layers and single modules that each layer may import, besides its own modules and `System`.
+    private static let allowed: [String: Set<String>] = [
+        "Base": [],
+        "Core": ["Base"],
+        "Language": ["Base", "Core"],
+        "Analysis": ["Base", "Core", "Language"],
+        "Adapters": ["Base", "Core", "RunPorts", "RunExecutor"],
+        "Server": ["Base", "ControlAPI"],
+        "Runtime": ["Base", "Core", "Language", "Analysis", "Adapters", "Server"],
+        "CLI": ["Base", "Core", "Language", "Analysis", "Adapters", "Server", "Runtime"],
+    ]
+
+    @Test func `every directory of Sources is a layer`() throws {
+        #expect(Set(try Repository.names(in: "Sources")) == Set(Self.allowed.keys).union(["System"]))
+    }
+
+    @Test(arguments: allowed.keys.sorted())
+    func `a layer imports only the layers that it may`(layer: String) throws {
+        let layers = try Self.layersOfModules()
+        let allowed = try #require(Self.allowed[layer]).union([layer, "System"])
+        for file in try Repository.swiftFiles(under: "Sources/\(layer)") {
+            for (number, line) in file.lines where line.contains("import ") && !line.contains("//") {
+                let module = String(line.split(separator: " ").last ?? "")
+                if let other = layers[module], !allowed.contains(other), !allowed.contains(module) {
+                    Issue.record("\(file.path):\(number): \(layer) must not import \(module), which is in \(other)")
+                }
+            }
+        }
+    }
+
+    private static func layersOfModules() throws -> [String: String] {
+        let paths = try Repository.file("Package.swift").text.matches(of: /"(\w+)\/(?:\w+\/)*(\w+)"/)
+        let pairs = paths.map { (String($0.2), String($0.1)) }.filter { self.allowed[$0.1] != nil }
+        try #require(pairs.contains { $0 == ("RunCore", "Core") })
+        return Dictionary(pairs) { first, _ in first }
+    }
+}
