@@ -1,6 +1,6 @@
-/* The floor: the same model breadth first in C, one 64-bit word for a state, open addressing, one thread, and no way back to the beginning.
+/* The baseline: a single-threaded breadth-first search of the same model, with 64-bit states, open addressing and no traces.
  *   cc -O2 -DB=brokers -DE=epochs -DF=faults -DC=crashes lease.c
- * Prints one line of JSON; "distinct" must be what spin stores. */
+ * Prints one line of JSON. "distinct" must equal the number of states that spin stores. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ static inline uint64_t take(uint64_t *word, int bits) {
     return value;
 }
 
-/* Never 0, which marks a free place. */
+/* Never returns 0, which marks an empty slot. */
 static uint64_t pack(const state *s) {
     uint64_t word = 1;
     for (int i = 0; i < B; i++) {

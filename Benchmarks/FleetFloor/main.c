@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// The least that must be done: libssh, one blocking thread for each host, and each of them one command after the other.
+// The baseline for commands over SSH: libssh with one blocking thread per host, which runs its commands sequentially.
 //
 //   FleetFloor cold|warm TIMES KNOWN_HOSTS KEY USER PORT ADDRESS…
 //
-// Cold, each command has a connection of its own; warm, each host's connection is made before the time is taken. Prints one line of JSON
+// In cold mode each command opens its own connection. In warm mode the connections are opened before timing starts. Prints one line of JSON
 // like 'EngineBenchmark fleet'.
 #include <libssh/libssh.h>
 #include <pthread.h>
@@ -47,7 +47,7 @@ static ssh_session dial(const char *address) {
     ssh_options_set(session, SSH_OPTIONS_KNOWNHOSTS, job.known_hosts);
     ssh_options_set(session, SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null");
     ssh_options_set(session, SSH_OPTIONS_PROCESS_CONFIG, &no);
-    // Without this each command waits for a delayed acknowledgement, 30 times as long as it takes.
+    // Without this, each command waits for a delayed ACK and takes 30 times as long.
     ssh_options_set(session, SSH_OPTIONS_NODELAY, &yes);
     ssh_options_set(session, SSH_OPTIONS_TIMEOUT, &seconds);
     if (ssh_connect(session) != SSH_OK)
@@ -104,13 +104,13 @@ static void *serve(void *argument) {
         }
         spans[host->number * job.times + turn] = clock_of(CLOCK_MONOTONIC) - start;
     }
-    // Connections stay until all are done: who hangs up early would give the others room.
+    // Keep the connection until all threads are done. Closing it early would free resources for the others.
     pthread_barrier_wait(&ready);
     hang_up(session);
     return NULL;
 }
 
-/// The most memory this program had, in MB. What `getrusage` says includes whoever started it.
+/// Returns the peak memory of this program in MB. The value from `getrusage` would include the parent process.
 static double most_memory(void) {
     char line[256];
     long kilobytes = 0;

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// What SQLite alone makes durable: the baseline of the engine's own figures.
+// The baseline for the engine's journal: durable commits with SQLite alone.
 //
-//   JournalFloor FILE STEPS          two commits for each step: it begins, it ends
+//   JournalFloor FILE STEPS          two commits per step, for its start and its end
 //   JournalFloor FILE STEPS EVENTS   EVENTS events in each commit, two events for each step
 //
-// One connection, write-ahead log, every commit flushed. FILE is made anew and left to the caller to remove.
+// It uses one connection and a write-ahead log, and flushes every commit. FILE is recreated, and the caller must remove it.
 
 #include <sqlite3.h>
 #include <stdio.h>

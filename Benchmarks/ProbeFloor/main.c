@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// What the machine allows: targets that are asked, and the barest loop that asks them.
+// The baseline for probes: a set of targets, and a minimal epoll loop that probes them.
 //
-//   ProbeFloor targets COUNT PORT         listens on 127.0.0.77, PORT and those behind it, and answers "ruok" and "srvr" as ZooKeeper does; says
-//                                         "ready" when all of them listen, and runs until it is killed
-//   ProbeFloor round COUNT PORT WIDTH     asks each of them "ruok" once, WIDTH at a time, and prints one line of JSON
+//   ProbeFloor targets COUNT PORT         listens on COUNT ports of 127.0.0.77 from PORT, and answers "ruok" and "srvr" like ZooKeeper; prints
+//                                         "ready" when all ports are open, and runs until it is killed
+//   ProbeFloor round COUNT PORT WIDTH     sends "ruok" to each target once, WIDTH at a time, and prints one line of JSON
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>

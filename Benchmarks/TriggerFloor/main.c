@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// What the machine allows between an alert and the command that it starts, and who measures it.
+// The baseline for the latency from an alert to its command, and the client that measures this latency.
 //
-//   TriggerFloor serve PORT FILE OUT       takes Alertmanager's messages on 127.0.0.1; each is flushed to FILE, answered, and starts a command
-//   TriggerFloor stamp OUT EVENT           that command: adds "EVENT NANOSECONDS" to OUT
-//   TriggerFloor send PORT OUT COUNT BURST sends COUNT alerts one after the other, each once the one before was stamped, then BURST at once; prints one
-//                                          line of JSON with the time from before the connection to the stamp
+//   TriggerFloor serve PORT FILE OUT       accepts Alertmanager messages on 127.0.0.1; flushes each to FILE, responds, and starts a command
+//   TriggerFloor stamp OUT EVENT           the command: appends "EVENT NANOSECONDS" to OUT
+//   TriggerFloor send PORT OUT COUNT BURST sends COUNT alerts, each after the previous one was stamped, then BURST at once; prints one
+//                                          line of JSON with the times from connecting to the stamp
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -46,11 +46,11 @@ static int stamp(const char *out, const char *event) {
     return file >= 0 && write(file, line, (size_t)length) == length ? 0 : 1;
 }
 
-// MARK: The floor
+// MARK: The baseline server
 
 static const char mark[] = "\"event_id\":\"";
 
-/// Reads one message; says how long it is, or 0.
+/// Reads one message and returns its length, or 0 on failure.
 static size_t receive(int connection, char *text, size_t room) {
     size_t length = 0, wanted = room;
     while (length < wanted) {
@@ -89,12 +89,12 @@ static void serve(const char *port, const char *path, const char *out) {
     }
 }
 
-// MARK: Who measures
+// MARK: The measuring client
 
 enum { most = 10000 };
 
 static long long sent[most], stamped[most];
-/// Tells the events of this process from those of others that wrote to the same file.
+/// Distinguishes this process's events from those of other processes that wrote to the same file.
 static long long series;
 
 static int post(const char *port, int number) {
@@ -126,13 +126,13 @@ static void answered(int connection) {
     char text[1024] = "";
     ssize_t count = read(connection, text, sizeof text - 1);
     if (count < 12 || strncmp(text + 9, "200", 3) != 0) {
-        fprintf(stderr, "TriggerFloor: not taken: %s\n", text);
+        fprintf(stderr, "TriggerFloor: alert not accepted: %s\n", text);
         exit(1);
     }
     close(connection);
 }
 
-/// Waits until the events from `first` on are stamped; how many never were.
+/// Waits until the events from `first` on are stamped, and returns the number that are still missing.
 static int wait_for(const char *out, int first, int count) {
     static int file = -1;
     static char rest[1 << 20];

@@ -1,2 +1,2 @@
-// What Swift imports of libyaml.
+// Exposes libyaml to Swift.
 #include <yaml.h>

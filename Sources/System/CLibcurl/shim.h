@@ -1,5 +1,5 @@
-// What Swift cannot import from <curl/curl.h>: variadics, and one union. Each shim fixes the type of the third argument;
-// pick the one that the option's manual page asks for.
+// Shims for the parts of <curl/curl.h> that Swift cannot import: variadic functions and one union. Each shim fixes the type of
+// the third argument. Use the one that the option's manual page requires.
 #pragma once
 #include <curl/curl.h>
 
@@ -23,7 +23,7 @@ static inline CURLcode clibcurl_set_list(CURL *easy, CURLoption option, struct c
     return curl_easy_setopt(easy, option, value);
 }
 
-/// The shape that WRITEFUNCTION, HEADERFUNCTION and READFUNCTION have in common.
+/// The common signature of WRITEFUNCTION, HEADERFUNCTION and READFUNCTION.
 typedef size_t (*clibcurl_bytes_callback)(char *bytes, size_t size, size_t count, void *context);
 
 static inline CURLcode clibcurl_set_bytes_callback(CURL *easy, CURLoption option, clibcurl_bytes_callback callback) {
@@ -50,7 +50,7 @@ static inline CURLcode clibcurl_get_long(CURL *easy, CURLINFO name, long *value)
     return curl_easy_getinfo(easy, name, value);
 }
 
-/// The socket of a connection that stands, or CURL_SOCKET_BAD.
+/// The socket of the established connection, or CURL_SOCKET_BAD.
 static inline curl_socket_t clibcurl_active_socket(CURL *easy) {
     curl_socket_t socket = CURL_SOCKET_BAD;
     return curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &socket) == CURLE_OK ? socket : CURL_SOCKET_BAD;

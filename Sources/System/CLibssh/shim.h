@@ -1,5 +1,5 @@
-// What Swift cannot import from <libssh/libssh.h>: macros and variadics, nothing more.
+// Exposes libssh to Swift.
 #include <libssh/libssh.h>
 #include <libssh/callbacks.h>
-// Keep-alive is declared among what servers need, though clients send it.
+// The server header declares the keep-alive function, which clients use too.
 #include <libssh/server.h>

@@ -1,7 +1,7 @@
 // The parts of Linux that Swift's Glibc module leaves out.
 //
-// Not `_GNU_SOURCE`: it gives `fd_set` another layout than Swift's own Glibc and Dispatch modules saw, and the
-// compiler refuses a program that holds both.
+// Do not define `_GNU_SOURCE`. It changes the layout of `fd_set` from the one in Swift's Glibc and Dispatch modules, and the
+// compiler rejects a program that contains both.
 #pragma once
 #include <arpa/inet.h>
 #include <errno.h>
@@ -26,7 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/// Who is at the other end of a unix socket; 0 or -1 with errno set.
+/// The credentials of a Unix socket's peer. `clinux_peer_credentials` returns 0, or -1 with errno set.
 struct clinux_peer {
     int pid;
     unsigned int uid;

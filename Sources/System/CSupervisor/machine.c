@@ -23,7 +23,7 @@ int look_at(pid_t process, struct process *found) {
     close(descriptor);
     if (count <= 0) return -1;
     text[count] = 0;
-    // A process's name may hold anything: the fields begin behind the last bracket.
+    // The process name may contain any character, so the fields start after the last parenthesis.
     char *fields = strrchr(text, ')');
     if (!fields) return -1;
     int known = sscanf(
@@ -46,14 +46,14 @@ int meet_all(void (*meet)(pid_t, const struct process *)) {
     for (struct dirent *entry; (entry = readdir(folder));) {
         pid_t process = atoi(entry->d_name);
         if (process <= 0 || look_at(process, &found) < 0) continue;
-        // What has died and is not yet fetched does nothing any more.
+        // Skip zombies and dead processes.
         if (found.state != 'Z' && found.state != 'X') meet(process, &found);
     }
     closedir(folder);
     return 0;
 }
 
-/// Copies a part of one file into another, which then takes the given name.
+/// Copies a range of a file into a temporary file, and renames that to `stream.name`.
 static int keep(const char *folder, const char *stream, int from, off_t start, long long length, const char *name) {
     char fresh[4400], path[4400], buffer[16384];
     snprintf(fresh, sizeof fresh, "%s/%s.new", folder, stream);
@@ -79,24 +79,24 @@ int trim(const char *folder, const char *stream, int output, long long kept) {
     char head[4400];
     struct stat now, earlier;
     if (fstat(output, &now) < 0 || now.st_size <= kept * 8 + 65536) return 0;
-    // The command appends, so its file can be cut at any place; it never sees a signal for it.
+    // The command writes in append mode, so the file can be truncated at any time without disturbing it.
     off_t rest = 0;
-    // Who has taken its name away wants to know nothing more of it.
+    // If the file was unlinked, its output is no longer needed.
     if (now.st_nlink > 0) {
         snprintf(head, sizeof head, "%s/%s.head", folder, stream);
         if (stat(head, &earlier) == 0 || keep(folder, stream, output, 0, kept, "head") == 0) {
             keep(folder, stream, output, now.st_size - kept, kept, "tail");
         } else {
-            // On a full disk there is room for the beginning where it is.
+            // On a full disk, keep the head in place.
             rest = kept;
         }
     }
-    // When it fails, the next look tries again.
+    // After a failure, the next check tries again.
     return ftruncate(output, rest) == 0;
 }
 
 int is_written(int output) {
-    // A lease on writing is given only to whoever alone has the file open.
+    // The kernel grants a write lease only if no other process has the file open.
     if (fcntl(output, F_SETLEASE, F_WRLCK) < 0) return errno == EAGAIN;
     fcntl(output, F_SETLEASE, F_UNLCK);
     return 0;

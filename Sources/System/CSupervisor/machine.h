@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// What the machine says of processes and of the files that they write.
+// Helpers that inspect processes and their output files.
 #pragma once
 #include <sys/types.h>
 
@@ -10,21 +10,21 @@ struct process {
     pid_t parent;
     pid_t group;
     pid_t session;
-    /// In ticks since boot: numbers of processes are used again, births are not.
+    /// The start time in ticks since boot. It distinguishes processes that reuse a pid.
     long long birth;
 };
 
-/// 0, or -1 when there is no such process.
+/// Reads /proc/PID/stat. Returns 0, or -1 if there is no such process.
 int look_at(pid_t process, struct process *found);
 
-/// Hundredths of a second since boot, time asleep included.
+/// Returns the centiseconds since boot, including time spent suspended.
 long long centiseconds(void);
 
-/// Shows every live process; -1 when nobody can look.
+/// Calls `visit` for every live process. Returns -1 if /proc cannot be read.
 int meet_all(void (*meet)(pid_t, const struct process *));
 
-/// Cuts a stream's file that has grown too large to its beginning and its end, and says whether it did.
+/// Truncates an oversized output file, keeping its head and tail. Returns whether it did.
 int trim(const char *folder, const char *stream, int output, long long kept);
 
-/// Whether somebody besides us has the file open.
+/// Returns whether another process has the file open.
 int is_written(int output);

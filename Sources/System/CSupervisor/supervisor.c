@@ -23,31 +23,31 @@
 
 enum {
     engine_socket = 3,
-    /// How often time, output and requests to stop are looked at, besides what wakes us; in hundredths of a second.
+    /// The interval between checks of deadlines, output sizes and stop requests, in centiseconds.
     look_every = 100,
-    /// The same while a session ends, or something prints more than is kept.
+    /// The shorter interval that applies while a session is being terminated or its output is being truncated.
     look_soon = 5,
-    /// From KILL to giving up.
+    /// The time to wait after SIGKILL before a session counts as stuck.
     last_grace = 500,
-    /// Far above what a command may have; more is not an order of ours.
+    /// The size limit of an order. It is far above any valid command, so a larger order is a protocol error.
     longest_order = 4 << 20,
 };
 
 enum stage {
     stage_running,
-    /// TERM was sent to its group, and is still to be sent to whoever has left that.
+    /// SIGTERM was sent to the process group, but not yet to session members outside that group.
     stage_asked,
-    /// It has its grace, then comes KILL.
+    /// The grace period is running. SIGKILL follows.
     stage_ending,
     stage_killed,
-    /// Nobody of its session is left, or somebody who cannot be ended.
+    /// The session is empty, or its remaining processes cannot be killed.
     stage_ended,
-    /// All is told, and what it left behind goes on printing.
+    /// The result has been reported, but background processes still write to the output files.
     stage_left,
     stage_over,
 };
 
-/// A command that runs. The order lies behind it and holds its texts.
+/// A running command. Its strings are stored in its order.
 struct command {
     struct command *next;
     struct supervisor_order *order;
@@ -55,16 +55,16 @@ struct command {
     pid_t leader;
     long long birth;
     enum stage stage;
-    /// When the next stage begins at the latest, while it is being ended.
+    /// The deadline of the current stage during termination.
     long long until;
-    /// How many processes the last look found in its session.
+    /// The number of processes that the last check found in the session.
     int members;
-    /// How it ended, or is about to.
+    /// The outcome, or the expected outcome during termination.
     enum supervisor_word word;
     int has_exited;
     int status;
     int is_stuck;
-    /// Its files `out` and `err`, once they were looked at; -1 before.
+    /// The descriptors of the `out` and `err` files, or -1 until they are opened.
     int outputs[2];
 };
 
@@ -73,16 +73,16 @@ static const char *const streams[] = {"out", "err"};
 static struct command *commands;
 static long long own_birth;
 static int is_engine_there = 1;
-/// When to look next.
+/// The time of the next check.
 static long long due;
 
 static void tell(uint32_t number, enum supervisor_word word, int status) {
     struct supervisor_news news = {.number = number, .word = word, .status = status};
-    // An engine that does not read looks into the receipt instead; nobody waits for it here.
+    // Never block here. An engine that misses this message reads the receipt instead.
     send(engine_socket, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/// The path of a file of the receipt; good until the next call.
+/// Returns the path of a file in the receipt. The result is valid until the next call.
 static const char *file(const char *folder, const char *name) {
     static char path[4400];
     snprintf(path, sizeof path, "%s/%s", folder, name);
@@ -99,7 +99,7 @@ static int put(const char *folder, const char *name, const char *line, int flags
     return written == (ssize_t)length ? 0 : -1;
 }
 
-/// Creates a file with its whole line in it, or says in errno why not: EEXIST when it is there.
+/// Creates a file that contains `line`. Returns -1 with errno set on failure, EEXIST if the file exists.
 static int take(const char *folder, const char *name, const char *line) {
     return put(folder, name, line, O_CREAT | O_EXCL);
 }
@@ -120,13 +120,13 @@ struct launch {
     const char *directory;
     char **words;
     char **variables;
-    /// Written by the child, which shares our memory until it has become the command.
+    /// Written by the child, which shares this process's memory until it calls exec.
     volatile int failure;
     volatile enum supervisor_word word;
     volatile long long birth;
 };
 
-/// Takes the name `pid` for this process, which only one can: a command that nobody can find must not begin.
+/// Atomically creates the receipt's `pid` file. A command must not start unless it can be found through that file.
 static int own(struct launch *launch) {
     const char *folder = launch->command->folder;
     struct process self;
@@ -135,7 +135,7 @@ static int own(struct launch *launch) {
     if (look_at(process, &self) < 0) return errno ? errno : ESRCH;
     launch->birth = self.birth;
     snprintf(line, sizeof line, "v1 %d %lld %d %lld %d .\n", getppid(), own_birth, process, self.birth, getppid());
-    // A receipt that was made before it was needed has a file for it.
+    // A preallocated receipt already has a file for this line.
     snprintf(name, sizeof name, "own.0");
     if (put(folder, name, line, 0) < 0) {
         snprintf(name, sizeof name, "own.%d", process);
@@ -147,7 +147,7 @@ static int own(struct launch *launch) {
     return errno;
 }
 
-/// In the child: becomes the command.
+/// Sets up the vfork child and executes the command.
 static _Noreturn void become(struct launch *launch) {
     const char *folder = launch->command->folder;
     setsid();
@@ -155,7 +155,7 @@ static _Noreturn void become(struct launch *launch) {
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     int input = open(file(folder, "in"), O_RDONLY | O_CLOEXEC);
-    // Nobody else reads it, and there may be secrets in it.
+    // The input may contain secrets, and no other process reads it.
     if (input >= 0) unlink(file(folder, "in"));
     int output = open(file(folder, "out"), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     int errors = open(file(folder, "err"), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
@@ -179,7 +179,7 @@ static _Noreturn void become(struct launch *launch) {
     _exit(reason == ENOENT ? 127 : 126);
 }
 
-/// The texts behind an order, as a list with NULL behind it; moves `text` past them.
+/// Splits `count` NUL-terminated strings into a NULL-terminated array, and advances `text` past them.
 static char **list(char **text, char *end, uint32_t count, char **room) {
     for (uint32_t index = 0; index < count; index++) {
         if (*text >= end) return NULL;
@@ -190,7 +190,7 @@ static char **list(char **text, char *end, uint32_t count, char **room) {
     return room;
 }
 
-/// Puts behind the command's own variables those that it inherits: what this process has, and the command does not say otherwise.
+/// Appends the supervisor's environment to the command's variables, except for the names that the command sets.
 static void inherit(char **variables, uint32_t own_count) {
     char **next = variables + own_count;
     for (char **inherited = environ; inherited && *inherited; inherited++) {
@@ -247,7 +247,7 @@ static void start(struct supervisor_order *order) {
     free_command(command);
 }
 
-/// Takes what the engine sends, and says whether there may be more.
+/// Reads from the engine's socket, and returns whether more data may be available.
 static int hear(void) {
     static struct supervisor_order *order;
     static union {
@@ -275,7 +275,7 @@ static int hear(void) {
         order = mmap(NULL, head.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     }
     if (!order || order == MAP_FAILED) {
-        // Where the next order begins cannot be told any more; the engine hears the socket close, and starts another supervisor.
+        // The framing is lost. The engine sees the socket close and starts another supervisor.
         order = NULL;
         is_engine_there = 0;
         shutdown(engine_socket, SHUT_RDWR);
@@ -287,7 +287,7 @@ static int hear(void) {
 
 // MARK: Ending
 
-/// Cuts what it has printed where that is too much, and says whether it was.
+/// Truncates oversized output files, and returns whether any was truncated.
 static int cut(struct command *command) {
     int is_cut = 0;
     for (int index = 0; index < 2; index++) {
@@ -298,7 +298,7 @@ static int cut(struct command *command) {
     return is_cut;
 }
 
-/// Whether something that it started still holds its output.
+/// Returns whether a process still has one of the command's output files open.
 static int is_printing(struct command *command) {
     for (int index = 0; index < 2; index++) {
         if (command->outputs[index] >= 0 && is_written(command->outputs[index])) return 1;
@@ -314,17 +314,17 @@ static void write_status(struct command *command) {
     snprintf(text, sizeof text, "v1 %d %s %lld .", command->status, how, centiseconds());
     snprintf(line, sizeof line, "%-63s\n", text);
     snprintf(from, sizeof from, "%s/status.new", command->folder);
-    // Its room was taken when the receipt was claimed: a disk that is full now does not matter.
+    // The file was allocated when the receipt was claimed, so this write succeeds even on a full disk.
     int descriptor = open(from, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (descriptor < 0) return;
     if (write(descriptor, line, strlen(line)) == (ssize_t)strlen(line)) rename(from, file(command->folder, "status"));
     close(descriptor);
 }
 
-/// Writes down how it ended, and tells the engine.
+/// Writes the result to the receipt and reports it to the engine.
 static void finish(struct command *command) {
     cut(command);
-    // What does not die has no status, and nobody should wait for it.
+    // A process that survived SIGKILL has no status. Report it without waiting.
     if (command->has_exited) write_status(command);
     command->stage = is_printing(command) ? stage_left : stage_over;
     tell(command->order->number, command->is_stuck ? supervisor_stuck : command->word, command->status);
@@ -359,14 +359,14 @@ static void sweep(void) {
     }
 }
 
-// MARK: Looking
+// MARK: Periodic checks
 
-/// How long the one who wants it stopped gives it; -1 while nobody does.
+/// Returns the grace period if the command has timed out or a stop was requested, and -1 otherwise.
 static long long wanted_grace(struct command *command, long long now) {
     char line[160];
     if (now >= command->order->end) {
         snprintf(line, sizeof line, "v1 timeout %lld %lld .\n", now, (long long)command->order->grace);
-        // A disk that is full gives nobody more time.
+        // The timeout applies even if the disk is full.
         if (take(command->folder, "stop", line) == 0 || errno != EEXIST) {
             command->word = supervisor_timed_out;
             return command->order->grace;
@@ -386,7 +386,7 @@ static int is_ending(struct command *command) {
     return command->stage == stage_asked || command->stage == stage_ending || command->stage == stage_killed;
 }
 
-/// Counts a live process where it belongs to a session that is to end, and gives it the signal that it has not got with its group.
+/// Counts a live process of a terminating session, and sends it the signal that its process group may have missed.
 static void meet(pid_t process, const struct process *found) {
     for (struct command *command = commands; command; command = command->next) {
         if (found->session != command->leader || !is_ending(command)) continue;
@@ -399,12 +399,12 @@ static void meet(pid_t process, const struct process *found) {
     }
 }
 
-/// Goes on with every session that is to end.
+/// Advances the termination of every session that is being stopped.
 static void press(long long now) {
     for (struct command *command = commands; command; command = command->next) {
         command->members = 0;
         struct process leader;
-        // The number is in use as a session while that has members; another birth means that ours has none.
+        // The kernel does not reuse a pid while a session with that id has members. A different start time means the session is empty.
         if (is_ending(command) && command->has_exited && look_at(command->leader, &leader) == 0 &&
             leader.birth != command->birth) {
             command->stage = stage_ended;
@@ -413,11 +413,11 @@ static void press(long long now) {
     int is_seen = meet_all(meet) == 0;
     for (struct command *command = commands; command; command = command->next) {
         if (!is_ending(command)) continue;
-        // Who is hidden from us cannot be told to end either, but the kernel says that somebody is there.
+        // A process of another user may be hidden in /proc and cannot be signalled, but EPERM shows that it exists.
         int is_heard = kill(-command->leader, 0) == 0;
         int is_hidden = !is_heard && errno == EPERM;
         if (command->members == 0 && !is_hidden && (is_seen || !is_heard)) {
-            // Its leader may still have to be fetched.
+            // The session leader may not have been reaped yet.
             if (command->has_exited) command->stage = stage_ended;
         } else if (command->stage == stage_asked) {
             command->stage = stage_ending;
@@ -435,7 +435,7 @@ static void press(long long now) {
     }
 }
 
-/// Looks after every command, and says when to do so again.
+/// Checks every command, and returns the time of the next check.
 static long long look(void) {
     long long now = centiseconds(), next = now + look_every;
     int is_pressing = 0;
@@ -446,7 +446,7 @@ static long long look(void) {
             long long grace = wanted_grace(command, now);
             if (grace >= 0) {
                 kill(-command->leader, SIGTERM);
-                // What was stopped acts on TERM only once it goes on.
+                // A stopped process handles SIGTERM only after SIGCONT.
                 kill(-command->leader, SIGCONT);
                 command->stage = stage_asked;
                 command->until = now + grace;
@@ -476,7 +476,7 @@ static _Noreturn void supervise(void) {
     sigemptyset(&heard);
     sigaddset(&heard, SIGCHLD);
     sigaddset(&heard, SIGUSR1);
-    // What the engine ignores would be ignored by every command, too.
+    // Reset all signal handlers. Otherwise every command would inherit the signals that the engine ignores.
     struct sigaction usual = {.sa_handler = SIG_DFL};
     for (int number = 1; number < NSIG; number++) sigaction(number, &usual, NULL);
     int signals = signalfd(-1, &heard, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -494,7 +494,7 @@ static _Noreturn void supervise(void) {
         struct signalfd_siginfo news[16];
         for (ssize_t size; (size = read(signals, news, sizeof news)) > 0;) {
             for (size_t index = 0; index < (size_t)size / sizeof *news; index++) {
-                // Somebody has asked for an end.
+                // SIGUSR1 announces a stop request.
                 if (news[index].ssi_signo == SIGUSR1) due = 0;
             }
         }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The process that starts the commands of the engine's own machine, and outlives the engine.
+/// The process that starts local commands and outlives the engine.
 ///
 /// ```
 ///     engine ──order──▶ supervisor ──vfork, exec──▶ command, in a session of its own
@@ -14,34 +14,34 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/// One command to be started; behind it come its texts, each with its NUL: the receipt's folder, the working directory or nothing, the words, and
-/// the variables that it has besides those of the supervisor.
+/// A request to start one command. NUL-terminated strings follow it: the receipt's directory, the working directory (possibly empty),
+/// the arguments, and the variables to add to the supervisor's environment.
 ///
-/// Times are hundredths of a second; `end` counts from the machine's boot.
+/// Times are in centiseconds. `end` counts from boot.
 struct supervisor_order {
     uint32_t size;
     uint32_t number;
     int64_t end;
     int64_t grace;
-    /// How many bytes of a stream's beginning are kept, and as many of its end.
+    /// The number of bytes kept from the start of each output stream, and again from its end.
     int64_t kept;
     uint32_t words;
     uint32_t variables;
 };
 
 enum supervisor_word {
-    /// It ended; `status` is a shell's: 128 and the number of the signal where one ended it.
+    /// The command exited. As in a shell, `status` is 128 plus the signal number if a signal ended it.
     supervisor_exited = 1,
-    /// Its time was up, or somebody asked for its end, and nothing of its session is left.
+    /// The command timed out or was stopped, and its session is empty.
     supervisor_timed_out = 2,
     supervisor_stopped = 3,
-    /// It outlived KILL.
+    /// A process of the session survived SIGKILL.
     supervisor_stuck = 4,
-    /// Somebody had closed the receipt before it began.
+    /// The receipt was sealed before the command started.
     supervisor_sealed = 5,
-    /// Nothing was started; `status` is the error's number.
+    /// The command was not started. `status` is the error number.
     supervisor_not_started = 6,
-    /// Nothing was started, because its working directory cannot be entered; `status` is the error's number.
+    /// The command was not started because its working directory cannot be entered. `status` is the error number.
     supervisor_no_directory = 7,
 };
 
@@ -52,10 +52,10 @@ struct supervisor_news {
     int32_t status;
 };
 
-/// Starts a supervisor, which ends when nothing more comes over the socket, its last command has ended, and nobody writes to that one's output.
+/// Starts a supervisor. It exits when the socket is closed, its last command has ended, and no process writes to a command's output.
 ///
-/// It and its commands have the given variables, each `NAME=value` and a NUL. Returns the engine's end of the socket, or -1 with errno set.
+/// `variables` is the environment of the supervisor and its commands, as NUL-terminated `NAME=value` strings. Returns the engine's end of the socket, or -1 with errno set.
 int supervisor_start(const char *variables, size_t size);
 
-/// Gives a folder the name of a receipt, unless there is one of this name: EEXIST. Returns 0, or -1 with errno set.
+/// Renames a directory to a receipt's name. Returns 0, or -1 with errno set: EEXIST if that receipt exists.
 int receipt_name(const char *folder, const char *name);
