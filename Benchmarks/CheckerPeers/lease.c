@@ -16,7 +16,7 @@ typedef struct {
     uint8_t holder, epoch, faults, crashes;
 } state;
 
-static uint64_t *table, *found, mask = (1 << 16) - 1, count, generated, room = 1 << 16;
+static uint64_t *table, *found, mask = (1 << 16) - 1, count, generated, capacity = 1 << 16;
 
 static inline uint64_t put(uint64_t word, int bits, uint64_t value) {
     return word << bits | value;
@@ -59,21 +59,21 @@ static void unpack(uint64_t word, state *s) {
     }
 }
 
-static uint64_t spread(uint64_t word) {
+static uint64_t hash(uint64_t word) {
     word = (word ^ word >> 32) * 0xd6e8feb86659fd93ull;
     word = (word ^ word >> 32) * 0xd6e8feb86659fd93ull;
     return word ^ word >> 32;
 }
 
-static void place(uint64_t word) {
-    uint64_t slot = spread(word) & mask;
+static void insert(uint64_t word) {
+    uint64_t slot = hash(word) & mask;
     while (table[slot]) {
         slot = (slot + 1) & mask;
     }
     table[slot] = word;
 }
 
-static void *must(void *memory) {
+static void *checked(void *memory) {
     if (!memory) {
         fputs("out of memory\n", stderr);
         exit(3);
@@ -84,22 +84,22 @@ static void *must(void *memory) {
 static void add(const state *s) {
     uint64_t word = pack(s);
     generated++;
-    for (uint64_t slot = spread(word) & mask; table[slot]; slot = (slot + 1) & mask) {
+    for (uint64_t slot = hash(word) & mask; table[slot]; slot = (slot + 1) & mask) {
         if (table[slot] == word) {
             return;
         }
     }
-    place(word);
-    if (count == room) {
-        found = must(realloc(found, (room *= 2) * sizeof *found));
+    insert(word);
+    if (count == capacity) {
+        found = checked(realloc(found, (capacity *= 2) * sizeof *found));
     }
     found[count++] = word;
     if (count * 2 > mask) {
         free(table);
         mask = mask * 2 + 1;
-        table = must(calloc(mask + 1, sizeof *table));
+        table = checked(calloc(mask + 1, sizeof *table));
         for (uint64_t i = 0; i < count; i++) {
-            place(found[i]);
+            insert(found[i]);
         }
     }
 }
@@ -142,8 +142,8 @@ int main(void) {
     state s;
     memset(&s, 0, sizeof s);
     s.holder = NOBODY;
-    table = must(calloc(mask + 1, sizeof *table));
-    found = must(malloc(room * sizeof *found));
+    table = checked(calloc(mask + 1, sizeof *table));
+    found = checked(malloc(capacity * sizeof *found));
     add(&s);
     generated = 0;
     for (uint64_t i = 0; i < count; i++) {

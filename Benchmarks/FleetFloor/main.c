@@ -22,7 +22,7 @@ static struct {
 } job;
 static pthread_barrier_t ready, begun;
 static atomic_int failures;
-static double *spans;
+static double *durations;
 
 static double clock_of(clockid_t id) {
     struct timespec time;
@@ -30,13 +30,13 @@ static double clock_of(clockid_t id) {
     return time.tv_sec + time.tv_nsec / 1e9;
 }
 
-static ssh_session give_up(ssh_session session, const char *address, const char *what) {
+static ssh_session fail(ssh_session session, const char *address, const char *what) {
     fprintf(stderr, "%s: %s: %s\n", address, what, ssh_get_error(session));
     ssh_free(session);
     return NULL;
 }
 
-static ssh_session dial(const char *address) {
+static ssh_session open_session(const char *address) {
     ssh_session session = ssh_new();
     int no = 0, yes = 1;
     long seconds = 60;
@@ -51,24 +51,24 @@ static ssh_session dial(const char *address) {
     ssh_options_set(session, SSH_OPTIONS_NODELAY, &yes);
     ssh_options_set(session, SSH_OPTIONS_TIMEOUT, &seconds);
     if (ssh_connect(session) != SSH_OK)
-        return give_up(session, address, "connect");
+        return fail(session, address, "connect");
     if (ssh_session_is_known_server(session) != SSH_KNOWN_HOSTS_OK)
-        return give_up(session, address, "host key");
+        return fail(session, address, "host key");
     if (ssh_pki_import_privkey_file(job.key, NULL, NULL, NULL, &key) != SSH_OK)
-        return give_up(session, address, "key file");
-    int proof = ssh_userauth_publickey(session, NULL, key);
+        return fail(session, address, "key file");
+    int authentication = ssh_userauth_publickey(session, NULL, key);
     ssh_key_free(key);
-    return proof == SSH_AUTH_SUCCESS ? session : give_up(session, address, "authentication");
+    return authentication == SSH_AUTH_SUCCESS ? session : fail(session, address, "authentication");
 }
 
-static void hang_up(ssh_session session) {
+static void close_session(ssh_session session) {
     if (session) {
         ssh_disconnect(session);
         ssh_free(session);
     }
 }
 
-static int carry_out(ssh_session session) {
+static int run_command(ssh_session session) {
     char output[256];
     ssh_channel channel = ssh_channel_new(session);
     int status = -1;
@@ -89,29 +89,29 @@ struct host {
 
 static void *serve(void *argument) {
     const struct host *host = argument;
-    ssh_session session = job.is_cold ? NULL : dial(host->address);
+    ssh_session session = job.is_cold ? NULL : open_session(host->address);
     pthread_barrier_wait(&ready);
     pthread_barrier_wait(&begun);
     for (int turn = 0; turn < job.times; turn++) {
         double start = clock_of(CLOCK_MONOTONIC);
         if (job.is_cold)
-            session = dial(host->address);
-        if (!session || carry_out(session) != 0)
+            session = open_session(host->address);
+        if (!session || run_command(session) != 0)
             failures++;
         if (job.is_cold) {
-            hang_up(session);
+            close_session(session);
             session = NULL;
         }
-        spans[host->number * job.times + turn] = clock_of(CLOCK_MONOTONIC) - start;
+        durations[host->number * job.times + turn] = clock_of(CLOCK_MONOTONIC) - start;
     }
     // Keep the connection until all threads are done. Closing it early would free resources for the others.
     pthread_barrier_wait(&ready);
-    hang_up(session);
+    close_session(session);
     return NULL;
 }
 
 /// Returns the peak memory of this program in MB. The value from `getrusage` would include the parent process.
-static double most_memory(void) {
+static double peak_memory(void) {
     char line[256];
     long kilobytes = 0;
     FILE *file = fopen("/proc/self/status", "r");
@@ -148,10 +148,10 @@ int main(int count, char **words) {
     getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     setrlimit(RLIMIT_NOFILE, &files);
-    spans = calloc(commands, sizeof *spans);
+    durations = calloc(commands, sizeof *durations);
     pthread_t *threads = calloc(hosts, sizeof *threads);
     struct host *list = calloc(hosts, sizeof *list);
-    if (!spans || !threads || !list)
+    if (!durations || !threads || !list)
         return 3;
     pthread_barrier_init(&ready, NULL, hosts + 1);
     pthread_barrier_init(&begun, NULL, hosts + 1);
@@ -170,12 +170,12 @@ int main(int count, char **words) {
     double end = clock_of(CLOCK_MONOTONIC), worked = clock_of(CLOCK_PROCESS_CPUTIME_ID);
     for (int number = 0; number < hosts; number++)
         pthread_join(threads[number], NULL);
-    qsort(spans, commands, sizeof *spans, ascending);
+    qsort(durations, commands, sizeof *durations, ascending);
     printf(
         "{\"hosts\":%d,\"commands\":%d,\"connect_s\":%.4f,\"cmd_s\":%.4f,\"commands_s\":%.2f,\"cpu_ms\":%.4f,\"median_ms\":%.3f,"
         "\"p99_ms\":%.3f,\"rss_mb\":%.1f,\"failures\":%d}\n",
-        hosts, commands, start - began, end - start, commands / (end - start), (worked - work) * 1e3 / commands, spans[commands / 2] * 1e3,
-        spans[commands * 99 / 100] * 1e3, most_memory(), failures
+        hosts, commands, start - began, end - start, commands / (end - start), (worked - work) * 1e3 / commands, durations[commands / 2] * 1e3,
+        durations[commands * 99 / 100] * 1e3, peak_memory(), failures
     );
     return failures != 0;
 }

@@ -17,14 +17,14 @@
 static sqlite3 *database;
 static sqlite3_stmt *insert;
 
-static void stop(const char *what) {
+static void die(const char *what) {
     fprintf(stderr, "%s: %s\n", what, database ? sqlite3_errmsg(database) : "no database");
     exit(1);
 }
 
 static void execute(const char *sql) {
     if (sqlite3_exec(database, sql, NULL, NULL, NULL) != SQLITE_OK) {
-        stop(sql);
+        die(sql);
     }
 }
 
@@ -34,7 +34,7 @@ static double seconds_of(clockid_t clock) {
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
-static void make(const char *path) {
+static void create_database(const char *path) {
     char side[4096];
     unlink(path);
     snprintf(side, sizeof side, "%s-wal", path);
@@ -42,14 +42,14 @@ static void make(const char *path) {
     snprintf(side, sizeof side, "%s-shm", path);
     unlink(side);
     if (sqlite3_open(path, &database) != SQLITE_OK) {
-        stop(path);
+        die(path);
     }
     execute("PRAGMA journal_mode = WAL");
     execute("PRAGMA synchronous = FULL");
     execute("CREATE TABLE event (id INTEGER PRIMARY KEY, run INTEGER, kind TEXT, body TEXT)");
     const char *sql = "INSERT INTO event (run, kind, body) VALUES (?, ?, ?)";
     if (sqlite3_prepare_v2(database, sql, -1, &insert, NULL) != SQLITE_OK) {
-        stop(sql);
+        die(sql);
     }
 }
 
@@ -60,7 +60,7 @@ static void write_event(long number) {
     sqlite3_bind_text(insert, 2, number % 2 == 0 ? "began" : "ended", 5, SQLITE_STATIC);
     sqlite3_bind_text(insert, 3, body, length, SQLITE_TRANSIENT);
     if (sqlite3_step(insert) != SQLITE_DONE) {
-        stop("insert");
+        die("insert");
     }
     sqlite3_reset(insert);
 }
@@ -72,7 +72,7 @@ int main(int count, char **words) {
         fprintf(stderr, "usage: JournalFloor FILE STEPS [EVENTS]\n");
         return 2;
     }
-    make(words[1]);
+    create_database(words[1]);
     double wall = seconds_of(CLOCK_MONOTONIC);
     double processor = seconds_of(CLOCK_PROCESS_CPUTIME_ID);
     for (long event = 0; event < 2 * steps; event++) {

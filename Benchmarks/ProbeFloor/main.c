@@ -38,14 +38,14 @@ static void allow_many_files(void) {
     setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-static struct sockaddr_in place(int port) {
+static struct sockaddr_in address_of(int port) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     inet_pton(AF_INET, "127.0.0.77", &address.sin_addr);
     return address;
 }
 
-static void watch(int poller, int how, int descriptor, uint32_t events, uint32_t mark) {
-    struct epoll_event event = {.events = events, .data.u64 = (uint64_t)mark << 32 | (uint32_t)descriptor};
+static void watch(int poller, int how, int descriptor, uint32_t events, uint32_t tag) {
+    struct epoll_event event = {.events = events, .data.u64 = (uint64_t)tag << 32 | (uint32_t)descriptor};
     if (epoll_ctl(poller, how, descriptor, &event) != 0) die("epoll_ctl");
 }
 
@@ -70,7 +70,7 @@ static void serve(int count, int port) {
     int poller = epoll_create1(0), yes = 1;
     for (int index = 0; index < count; index++) {
         int listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
-        struct sockaddr_in address = place(port + index);
+        struct sockaddr_in address = address_of(port + index);
         if (listener < 0) die("socket");
         setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
         if (bind(listener, (struct sockaddr *)&address, sizeof address) != 0) die("bind");
@@ -96,8 +96,8 @@ static void serve(int count, int port) {
 
 // MARK: The loop
 
-static int begin(int poller, int port) {
-    struct sockaddr_in address = place(port);
+static int start_probe(int poller, int port) {
+    struct sockaddr_in address = address_of(port);
     int connection = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
     if (connection < 0) die("socket");
     if (connect(connection, (struct sockaddr *)&address, sizeof address) != 0 && errno != EINPROGRESS) {
@@ -108,11 +108,11 @@ static int begin(int poller, int port) {
     return 1;
 }
 
-static int ask(int count, int port, int width) {
+static int probe_all(int count, int port, int width) {
     int poller = epoll_create1(0), next = 0, open = 0, good = 0;
     double wall = seconds(CLOCK_MONOTONIC), cpu = seconds(CLOCK_PROCESS_CPUTIME_ID);
     while (next < count || open > 0) {
-        while (next < count && open < width) open += begin(poller, port + next++);
+        while (next < count && open < width) open += start_probe(poller, port + next++);
         struct epoll_event events[BATCH];
         int ready = epoll_wait(poller, events, BATCH, 5000);
         if (ready == 0) break;
@@ -139,7 +139,7 @@ static int ask(int count, int port, int width) {
 int main(int count, char **words) {
     allow_many_files();
     if (count == 4 && strcmp(words[1], "targets") == 0) serve(atoi(words[2]), atoi(words[3]));
-    if (count == 5 && strcmp(words[1], "round") == 0) return ask(atoi(words[2]), atoi(words[3]), atoi(words[4]));
+    if (count == 5 && strcmp(words[1], "round") == 0) return probe_all(atoi(words[2]), atoi(words[3]), atoi(words[4]));
     fprintf(stderr, "usage: ProbeFloor targets COUNT PORT | round COUNT PORT WIDTH\n");
     return 2;
 }

@@ -33,7 +33,7 @@ static long long nanoseconds(void) {
     return now.tv_sec * 1000000000LL + now.tv_nsec;
 }
 
-static struct sockaddr_in place(const char *port) {
+static struct sockaddr_in address_of(const char *port) {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)atoi(port))};
     inet_pton(AF_INET, "127.0.0.1", &address.sin_addr);
     return address;
@@ -48,13 +48,13 @@ static int stamp(const char *out, const char *event) {
 
 // MARK: The baseline server
 
-static const char mark[] = "\"event_id\":\"";
+static const char event_key[] = "\"event_id\":\"";
 
 /// Reads one message and returns its length, or 0 on failure.
-static size_t receive(int connection, char *text, size_t room) {
-    size_t length = 0, wanted = room;
+static size_t receive(int connection, char *text, size_t capacity) {
+    size_t length = 0, wanted = capacity;
     while (length < wanted) {
-        ssize_t count = read(connection, text + length, room - 1 - length);
+        ssize_t count = read(connection, text + length, capacity - 1 - length);
         if (count <= 0) return 0;
         length += (size_t)count;
         text[length] = 0;
@@ -69,16 +69,16 @@ static void serve(const char *port, const char *path, const char *out) {
     signal(SIGCHLD, SIG_IGN);
     int yes = 1, listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int journal = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
-    struct sockaddr_in address = place(port);
+    struct sockaddr_in address = address_of(port);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     if (journal < 0 || bind(listener, (void *)&address, sizeof address) < 0 || listen(listener, 512) < 0) die("serve");
     for (;;) {
         int connection = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         size_t length = connection < 0 ? 0 : receive(connection, text, sizeof text);
-        char *event = length ? strstr(text, mark) : NULL;
+        char *event = length ? strstr(text, event_key) : NULL;
         if (event) {
             char name[64] = "";
-            sscanf(event + sizeof mark - 1, "%63[^\"]", name);
+            sscanf(event + sizeof event_key - 1, "%63[^\"]", name);
             if (write(journal, text, length) != (ssize_t)length || fdatasync(journal) < 0) die(path);
             dprintf(connection, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
             char *words[] = {"TriggerFloor", "stamp", (char *)out, name, NULL};
@@ -91,9 +91,9 @@ static void serve(const char *port, const char *path, const char *out) {
 
 // MARK: The measuring client
 
-enum { most = 10000 };
+enum { max_events = 10000 };
 
-static long long sent[most], stamped[most];
+static long long sent[max_events], stamped[max_events];
 /// Distinguishes this process's events from those of other processes that wrote to the same file.
 static long long series;
 
@@ -104,13 +104,13 @@ static int post(const char *port, int number) {
         "{\"version\":\"4\",\"groupKey\":\"{}:%d\",\"status\":\"firing\",\"receiver\":\"selfheal\",\"alerts\":[{\"status\":\"firing\",\"labels\":{"
         "\"alertname\":\"KafkaBrokerDown\",\"instance\":\"kafka1:9092\",\"severity\":\"critical\",%se%llx-%d\"},\"annotations\":{},"
         "\"startsAt\":\"2026-01-01T00:00:00Z\",\"endsAt\":\"0001-01-01T00:00:00Z\",\"fingerprint\":\"%d\"}]}",
-        number, mark, series, number, number
+        number, event_key, series, number, number
     );
     int begin = snprintf(
         head, sizeof head,
         "POST /alertmanager HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: %d\r\n\r\n", length
     );
-    struct sockaddr_in address = place(port);
+    struct sockaddr_in address = address_of(port);
     int connection = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), yes = 1;
     sent[number] = nanoseconds();
     if (connect(connection, (void *)&address, sizeof address) < 0) die("connect");
@@ -122,7 +122,7 @@ static int post(const char *port, int number) {
     return connection;
 }
 
-static void answered(int connection) {
+static void await_response(int connection) {
     char text[1024] = "";
     ssize_t count = read(connection, text, sizeof text - 1);
     if (count < 12 || strncmp(text + 9, "200", 3) != 0) {
@@ -147,7 +147,7 @@ static int wait_for(const char *out, int first, int count) {
         for (char *end; (end = strchr(line, '\n')); line = end + 1) {
             long long from, moment;
             int number;
-            if (sscanf(line, "e%llx-%d %lld", &from, &number, &moment) == 3 && from == series && number < most) stamped[number] = moment;
+            if (sscanf(line, "e%llx-%d %lld", &from, &number, &moment) == 3 && from == series && number < max_events) stamped[number] = moment;
         }
         length -= (size_t)(line - rest);
         memmove(rest, line, length);
@@ -165,7 +165,7 @@ static int compare(const void *left, const void *right) {
 }
 
 static void report(const char *name, int first, int count) {
-    static double times[most];
+    static double times[max_events];
     int known = 0;
     for (int index = first; index < first + count; index++) {
         if (stamped[index]) times[known++] = (double)(stamped[index] - sent[index]) / 1e6;
@@ -176,21 +176,21 @@ static void report(const char *name, int first, int count) {
 }
 
 static void send_alerts(const char *port, const char *out, int count, int burst) {
-    int usual = 5, lost = 0, connections[most];
-    if (count < 1 || burst < 1 || usual + count + burst > most) die("too many");
+    int warm_up = 5, lost = 0, connections[max_events];
+    if (count < 1 || burst < 1 || warm_up + count + burst > max_events) die("too many");
     series = nanoseconds();
-    for (int number = 0; number < usual + count; number++) {
-        answered(post(port, number));
+    for (int number = 0; number < warm_up + count; number++) {
+        await_response(post(port, number));
         lost += wait_for(out, number, 1);
         struct timespec pause = {.tv_nsec = 10000000};
         nanosleep(&pause, NULL);
     }
-    int first = usual + count;
+    int first = warm_up + count;
     for (int number = first; number < first + burst; number++) connections[number] = post(port, number);
-    for (int number = first; number < first + burst; number++) answered(connections[number]);
+    for (int number = first; number < first + burst; number++) await_response(connections[number]);
     lost += wait_for(out, first, burst);
     printf("{");
-    report("one", usual, count);
+    report("one", warm_up, count);
     report("burst", first, burst);
     printf("\"lost\":%d}\n", lost);
 }

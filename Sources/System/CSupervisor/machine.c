@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-int look_at(pid_t process, struct process *found) {
+int read_process(pid_t process, struct process *found) {
     char path[32], text[1024];
     snprintf(path, sizeof path, "/proc/%d/stat", process);
     int descriptor = open(path, O_RDONLY | O_CLOEXEC);
@@ -39,22 +39,22 @@ long long centiseconds(void) {
     return now.tv_sec * 100LL + now.tv_nsec / 10000000;
 }
 
-int meet_all(void (*meet)(pid_t, const struct process *)) {
+int for_each_process(void (*visit)(pid_t, const struct process *)) {
     DIR *folder = opendir("/proc");
     if (!folder) return -1;
     struct process found;
     for (struct dirent *entry; (entry = readdir(folder));) {
         pid_t process = atoi(entry->d_name);
-        if (process <= 0 || look_at(process, &found) < 0) continue;
+        if (process <= 0 || read_process(process, &found) < 0) continue;
         // Skip zombies and dead processes.
-        if (found.state != 'Z' && found.state != 'X') meet(process, &found);
+        if (found.state != 'Z' && found.state != 'X') visit(process, &found);
     }
     closedir(folder);
     return 0;
 }
 
 /// Copies a range of a file into a temporary file, and renames that to `stream.name`.
-static int keep(const char *folder, const char *stream, int from, off_t start, long long length, const char *name) {
+static int save_range(const char *folder, const char *stream, int from, off_t start, long long length, const char *name) {
     char fresh[4400], path[4400], buffer[16384];
     snprintf(fresh, sizeof fresh, "%s/%s.new", folder, stream);
     snprintf(path, sizeof path, "%s/%s.%s", folder, stream, name);
@@ -84,8 +84,8 @@ int trim(const char *folder, const char *stream, int output, long long kept) {
     // If the file was unlinked, its output is no longer needed.
     if (now.st_nlink > 0) {
         snprintf(head, sizeof head, "%s/%s.head", folder, stream);
-        if (stat(head, &earlier) == 0 || keep(folder, stream, output, 0, kept, "head") == 0) {
-            keep(folder, stream, output, now.st_size - kept, kept, "tail");
+        if (stat(head, &earlier) == 0 || save_range(folder, stream, output, 0, kept, "head") == 0) {
+            save_range(folder, stream, output, now.st_size - kept, kept, "tail");
         } else {
             // On a full disk, keep the head in place.
             rest = kept;

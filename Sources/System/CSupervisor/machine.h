@@ -15,13 +15,13 @@ struct process {
 };
 
 /// Reads /proc/PID/stat. Returns 0, or -1 if there is no such process.
-int look_at(pid_t process, struct process *found);
+int read_process(pid_t process, struct process *found);
 
 /// Returns the centiseconds since boot, including time spent suspended.
 long long centiseconds(void);
 
 /// Calls `visit` for every live process. Returns -1 if /proc cannot be read.
-int meet_all(void (*meet)(pid_t, const struct process *));
+int for_each_process(void (*visit)(pid_t, const struct process *));
 
 /// Truncates an oversized output file, keeping its head and tail. Returns whether it did.
 int trim(const char *folder, const char *stream, int output, long long kept);

@@ -24,26 +24,26 @@
 enum {
     engine_socket = 3,
     /// The interval between checks of deadlines, output sizes and stop requests, in centiseconds.
-    look_every = 100,
+    check_interval = 100,
     /// The shorter interval that applies while a session is being terminated or its output is being truncated.
-    look_soon = 5,
+    short_check_interval = 5,
     /// The time to wait after SIGKILL before a session counts as stuck.
-    last_grace = 500,
+    kill_timeout = 500,
     /// The size limit of an order. It is far above any valid command, so a larger order is a protocol error.
-    longest_order = 4 << 20,
+    max_order_size = 4 << 20,
 };
 
 enum stage {
     stage_running,
     /// SIGTERM was sent to the process group, but not yet to session members outside that group.
-    stage_asked,
+    stage_term_sent,
     /// The grace period is running. SIGKILL follows.
-    stage_ending,
+    stage_grace,
     stage_killed,
     /// The session is empty, or its remaining processes cannot be killed.
     stage_ended,
     /// The result has been reported, but background processes still write to the output files.
-    stage_left,
+    stage_reported,
     stage_over,
 };
 
@@ -71,12 +71,12 @@ struct command {
 static const char *const streams[] = {"out", "err"};
 
 static struct command *commands;
-static long long own_birth;
-static int is_engine_there = 1;
+static long long own_start_time;
+static int is_engine_connected = 1;
 /// The time of the next check.
-static long long due;
+static long long next_check;
 
-static void tell(uint32_t number, enum supervisor_word word, int status) {
+static void report(uint32_t number, enum supervisor_word word, int status) {
     struct supervisor_news news = {.number = number, .word = word, .status = status};
     // Never block here. An engine that misses this message reads the receipt instead.
     send(engine_socket, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -89,7 +89,7 @@ static const char *file(const char *folder, const char *name) {
     return path;
 }
 
-static int put(const char *folder, const char *name, const char *line, int flags) {
+static int write_line(const char *folder, const char *name, const char *line, int flags) {
     int descriptor = open(file(folder, name), O_WRONLY | O_CLOEXEC | flags, 0600);
     if (descriptor < 0) return -1;
     size_t length = strlen(line);
@@ -100,8 +100,8 @@ static int put(const char *folder, const char *name, const char *line, int flags
 }
 
 /// Creates a file that contains `line`. Returns -1 with errno set on failure, EEXIST if the file exists.
-static int take(const char *folder, const char *name, const char *line) {
-    return put(folder, name, line, O_CREAT | O_EXCL);
+static int create_line(const char *folder, const char *name, const char *line) {
+    return write_line(folder, name, line, O_CREAT | O_EXCL);
 }
 
 static void free_command(struct command *command) {
@@ -127,19 +127,19 @@ struct launch {
 };
 
 /// Atomically creates the receipt's `pid` file. A command must not start unless it can be found through that file.
-static int own(struct launch *launch) {
+static int claim_pid(struct launch *launch) {
     const char *folder = launch->command->folder;
     struct process self;
     char line[160], name[32], from[4400];
     pid_t process = getpid();
-    if (look_at(process, &self) < 0) return errno ? errno : ESRCH;
+    if (read_process(process, &self) < 0) return errno ? errno : ESRCH;
     launch->birth = self.birth;
-    snprintf(line, sizeof line, "v1 %d %lld %d %lld %d .\n", getppid(), own_birth, process, self.birth, getppid());
+    snprintf(line, sizeof line, "v1 %d %lld %d %lld %d .\n", getppid(), own_start_time, process, self.birth, getppid());
     // A preallocated receipt already has a file for this line.
     snprintf(name, sizeof name, "own.0");
-    if (put(folder, name, line, 0) < 0) {
+    if (write_line(folder, name, line, 0) < 0) {
         snprintf(name, sizeof name, "own.%d", process);
-        if (take(folder, name, line) < 0) return errno ? errno : EIO;
+        if (create_line(folder, name, line) < 0) return errno ? errno : EIO;
     }
     snprintf(from, sizeof from, "%s/%s", folder, name);
     if (link(from, file(folder, "pid")) == 0) return 0;
@@ -148,7 +148,7 @@ static int own(struct launch *launch) {
 }
 
 /// Sets up the vfork child and executes the command.
-static _Noreturn void become(struct launch *launch) {
+static _Noreturn void exec_command(struct launch *launch) {
     const char *folder = launch->command->folder;
     setsid();
     sigset_t none;
@@ -168,7 +168,7 @@ static _Noreturn void become(struct launch *launch) {
         launch->word = supervisor_no_directory;
         _exit(127);
     }
-    if ((launch->failure = own(launch)) != 0) _exit(127);
+    if ((launch->failure = claim_pid(launch)) != 0) _exit(127);
     if (input >= 0) dup2(input, 0);
     dup2(output, 1);
     dup2(errors, 2);
@@ -180,18 +180,18 @@ static _Noreturn void become(struct launch *launch) {
 }
 
 /// Splits `count` NUL-terminated strings into a NULL-terminated array, and advances `text` past them.
-static char **list(char **text, char *end, uint32_t count, char **room) {
+static char **split_strings(char **text, char *end, uint32_t count, char **slots) {
     for (uint32_t index = 0; index < count; index++) {
         if (*text >= end) return NULL;
-        room[index] = *text;
+        slots[index] = *text;
         *text += strlen(*text) + 1;
     }
-    room[count] = NULL;
-    return room;
+    slots[count] = NULL;
+    return slots;
 }
 
 /// Appends the supervisor's environment to the command's variables, except for the names that the command sets.
-static void inherit(char **variables, uint32_t own_count) {
+static void inherit_environment(char **variables, uint32_t own_count) {
     char **next = variables + own_count;
     for (char **inherited = environ; inherited && *inherited; inherited++) {
         size_t length = strcspn(*inherited, "=") + 1;
@@ -207,48 +207,48 @@ static void start(struct supervisor_order *order) {
     size_t inherited = 0;
     while (environ && environ[inherited]) inherited++;
     struct command *command = calloc(1, sizeof *command);
-    char **room = calloc((size_t)order->words + order->variables + inherited + 4, sizeof *room);
+    char **slots = calloc((size_t)order->words + order->variables + inherited + 4, sizeof *slots);
     struct launch launch = {.command = command, .word = supervisor_not_started};
-    char **places = room && end[-1] == 0 ? list(&text, end, 2, room) : NULL;
+    char **places = slots && end[-1] == 0 ? split_strings(&text, end, 2, slots) : NULL;
     if (command && places) {
         command->order = order;
         command->folder = places[0];
         command->word = supervisor_exited;
         command->outputs[0] = command->outputs[1] = -1;
         launch.directory = places[1];
-        launch.words = list(&text, end, order->words, room);
-        launch.variables = list(&text, end, order->variables, room + order->words + 1);
+        launch.words = split_strings(&text, end, order->words, slots);
+        launch.variables = split_strings(&text, end, order->variables, slots + order->words + 1);
     }
     if (!command || !launch.words || !launch.variables || !order->words) {
-        tell(order->number, supervisor_not_started, command && room ? EINVAL : ENOMEM);
+        report(order->number, supervisor_not_started, command && slots ? EINVAL : ENOMEM);
         munmap(order, order->size);
         free(command);
-        free(room);
+        free(slots);
         return;
     }
-    inherit(launch.variables, order->variables);
+    inherit_environment(launch.variables, order->variables);
     char **own_variables = environ;
     pid_t child = vfork();
-    if (child == 0) become(&launch);
+    if (child == 0) exec_command(&launch);
     int failure = child < 0 ? errno : launch.failure;
     environ = own_variables;
-    free(room);
+    free(slots);
     if (failure == 0) {
         command->leader = child;
         command->birth = launch.birth;
-        if (!commands) due = centiseconds() + look_every;
-        if (order->end < due) due = order->end;
+        if (!commands) next_check = centiseconds() + check_interval;
+        if (order->end < next_check) next_check = order->end;
         command->next = commands;
         commands = command;
         return;
     }
     if (child > 0) waitpid(child, NULL, 0);
-    tell(order->number, launch.word, failure);
+    report(order->number, launch.word, failure);
     free_command(command);
 }
 
 /// Reads from the engine's socket, and returns whether more data may be available.
-static int hear(void) {
+static int receive_order(void) {
     static struct supervisor_order *order;
     static union {
         uint32_t size;
@@ -260,7 +260,7 @@ static int hear(void) {
     ssize_t count = recv(engine_socket, place, wanted, MSG_DONTWAIT);
     if (count < 0 && (errno == EAGAIN || errno == EINTR)) return errno == EINTR;
     if (count <= 0) {
-        is_engine_there = 0;
+        is_engine_connected = 0;
         return 0;
     }
     received += (size_t)count;
@@ -271,13 +271,13 @@ static int hear(void) {
         received = 0;
         return 1;
     }
-    if (head.size > sizeof *order && head.size <= longest_order) {
+    if (head.size > sizeof *order && head.size <= max_order_size) {
         order = mmap(NULL, head.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     }
     if (!order || order == MAP_FAILED) {
         // The framing is lost. The engine sees the socket close and starts another supervisor.
         order = NULL;
-        is_engine_there = 0;
+        is_engine_connected = 0;
         shutdown(engine_socket, SHUT_RDWR);
         return 0;
     }
@@ -288,7 +288,7 @@ static int hear(void) {
 // MARK: Ending
 
 /// Truncates oversized output files, and returns whether any was truncated.
-static int cut(struct command *command) {
+static int truncate_output(struct command *command) {
     int is_cut = 0;
     for (int index = 0; index < 2; index++) {
         int *output = &command->outputs[index];
@@ -299,7 +299,7 @@ static int cut(struct command *command) {
 }
 
 /// Returns whether a process still has one of the command's output files open.
-static int is_printing(struct command *command) {
+static int is_output_open(struct command *command) {
     for (int index = 0; index < 2; index++) {
         if (command->outputs[index] >= 0 && is_written(command->outputs[index])) return 1;
     }
@@ -323,11 +323,11 @@ static void write_status(struct command *command) {
 
 /// Writes the result to the receipt and reports it to the engine.
 static void finish(struct command *command) {
-    cut(command);
+    truncate_output(command);
     // A process that survived SIGKILL has no status. Report it without waiting.
     if (command->has_exited) write_status(command);
-    command->stage = is_printing(command) ? stage_left : stage_over;
-    tell(command->order->number, command->is_stuck ? supervisor_stuck : command->word, command->status);
+    command->stage = is_output_open(command) ? stage_reported : stage_over;
+    report(command->order->number, command->is_stuck ? supervisor_stuck : command->word, command->status);
 }
 
 static void reap(void) {
@@ -340,7 +340,7 @@ static void reap(void) {
             if (command->stage == stage_running) {
                 command->stage = stage_ended;
             } else {
-                due = 0;
+                next_check = 0;
             }
         }
     }
@@ -362,12 +362,12 @@ static void sweep(void) {
 // MARK: Periodic checks
 
 /// Returns the grace period if the command has timed out or a stop was requested, and -1 otherwise.
-static long long wanted_grace(struct command *command, long long now) {
+static long long stop_grace(struct command *command, long long now) {
     char line[160];
     if (now >= command->order->end) {
         snprintf(line, sizeof line, "v1 timeout %lld %lld .\n", now, (long long)command->order->grace);
         // The timeout applies even if the disk is full.
-        if (take(command->folder, "stop", line) == 0 || errno != EEXIST) {
+        if (create_line(command->folder, "stop", line) == 0 || errno != EEXIST) {
             command->word = supervisor_timed_out;
             return command->order->grace;
         }
@@ -383,16 +383,16 @@ static long long wanted_grace(struct command *command, long long now) {
 }
 
 static int is_ending(struct command *command) {
-    return command->stage == stage_asked || command->stage == stage_ending || command->stage == stage_killed;
+    return command->stage == stage_term_sent || command->stage == stage_grace || command->stage == stage_killed;
 }
 
 /// Counts a live process of a terminating session, and sends it the signal that its process group may have missed.
-static void meet(pid_t process, const struct process *found) {
+static void signal_member(pid_t process, const struct process *found) {
     for (struct command *command = commands; command; command = command->next) {
         if (found->session != command->leader || !is_ending(command)) continue;
         command->members++;
         if (command->stage == stage_killed) kill(process, SIGKILL);
-        if (command->stage == stage_asked && found->group != command->leader) {
+        if (command->stage == stage_term_sent && found->group != command->leader) {
             kill(process, SIGTERM);
             kill(process, SIGCONT);
         }
@@ -400,65 +400,65 @@ static void meet(pid_t process, const struct process *found) {
 }
 
 /// Advances the termination of every session that is being stopped.
-static void press(long long now) {
+static void advance_termination(long long now) {
     for (struct command *command = commands; command; command = command->next) {
         command->members = 0;
         struct process leader;
         // The kernel does not reuse a pid while a session with that id has members. A different start time means the session is empty.
-        if (is_ending(command) && command->has_exited && look_at(command->leader, &leader) == 0 &&
+        if (is_ending(command) && command->has_exited && read_process(command->leader, &leader) == 0 &&
             leader.birth != command->birth) {
             command->stage = stage_ended;
         }
     }
-    int is_seen = meet_all(meet) == 0;
+    int is_scanned = for_each_process(signal_member) == 0;
     for (struct command *command = commands; command; command = command->next) {
         if (!is_ending(command)) continue;
         // A process of another user may be hidden in /proc and cannot be signalled, but EPERM shows that it exists.
-        int is_heard = kill(-command->leader, 0) == 0;
-        int is_hidden = !is_heard && errno == EPERM;
-        if (command->members == 0 && !is_hidden && (is_seen || !is_heard)) {
+        int is_group_alive = kill(-command->leader, 0) == 0;
+        int is_hidden = !is_group_alive && errno == EPERM;
+        if (command->members == 0 && !is_hidden && (is_scanned || !is_group_alive)) {
             // The session leader may not have been reaped yet.
             if (command->has_exited) command->stage = stage_ended;
-        } else if (command->stage == stage_asked) {
-            command->stage = stage_ending;
+        } else if (command->stage == stage_term_sent) {
+            command->stage = stage_grace;
         } else if (now >= command->until) {
             if (command->stage == stage_killed) {
                 command->is_stuck = 1;
-                take(command->folder, "stuck", "\n");
+                create_line(command->folder, "stuck", "\n");
                 command->stage = stage_ended;
             } else {
                 kill(-command->leader, SIGKILL);
                 command->stage = stage_killed;
-                command->until = now + last_grace;
+                command->until = now + kill_timeout;
             }
         }
     }
 }
 
 /// Checks every command, and returns the time of the next check.
-static long long look(void) {
-    long long now = centiseconds(), next = now + look_every;
-    int is_pressing = 0;
+static long long check_commands(void) {
+    long long now = centiseconds(), next = now + check_interval;
+    int is_terminating = 0;
     for (struct command *command = commands; command; command = command->next) {
-        if (cut(command)) next = now + look_soon;
-        if (command->stage == stage_left && !is_printing(command)) command->stage = stage_over;
+        if (truncate_output(command)) next = now + short_check_interval;
+        if (command->stage == stage_reported && !is_output_open(command)) command->stage = stage_over;
         if (command->stage == stage_running) {
-            long long grace = wanted_grace(command, now);
+            long long grace = stop_grace(command, now);
             if (grace >= 0) {
                 kill(-command->leader, SIGTERM);
                 // A stopped process handles SIGTERM only after SIGCONT.
                 kill(-command->leader, SIGCONT);
-                command->stage = stage_asked;
+                command->stage = stage_term_sent;
                 command->until = now + grace;
             } else if (command->order->end < next) {
                 next = command->order->end;
             }
         }
-        is_pressing |= is_ending(command);
+        is_terminating |= is_ending(command);
     }
-    if (!is_pressing) return next;
-    press(now);
-    return now + look_soon;
+    if (!is_terminating) return next;
+    advance_termination(now);
+    return now + short_check_interval;
 }
 
 // MARK: The process
@@ -467,39 +467,39 @@ static _Noreturn void supervise(void) {
     setsid();
     prctl(PR_SET_NAME, "selfheal-superv");
     fcntl(engine_socket, F_SETFD, FD_CLOEXEC);
-    int nowhere = open("/dev/null", O_RDWR | O_CLOEXEC);
-    for (int descriptor = 0; descriptor < 3; descriptor++) dup2(nowhere, descriptor);
-    close(nowhere);
-    sigset_t heard;
-    sigfillset(&heard);
-    sigprocmask(SIG_SETMASK, &heard, NULL);
-    sigemptyset(&heard);
-    sigaddset(&heard, SIGCHLD);
-    sigaddset(&heard, SIGUSR1);
+    int null_device = open("/dev/null", O_RDWR | O_CLOEXEC);
+    for (int descriptor = 0; descriptor < 3; descriptor++) dup2(null_device, descriptor);
+    close(null_device);
+    sigset_t handled;
+    sigfillset(&handled);
+    sigprocmask(SIG_SETMASK, &handled, NULL);
+    sigemptyset(&handled);
+    sigaddset(&handled, SIGCHLD);
+    sigaddset(&handled, SIGUSR1);
     // Reset all signal handlers. Otherwise every command would inherit the signals that the engine ignores.
-    struct sigaction usual = {.sa_handler = SIG_DFL};
-    for (int number = 1; number < NSIG; number++) sigaction(number, &usual, NULL);
-    int signals = signalfd(-1, &heard, SFD_CLOEXEC | SFD_NONBLOCK);
+    struct sigaction default_action = {.sa_handler = SIG_DFL};
+    for (int number = 1; number < NSIG; number++) sigaction(number, &default_action, NULL);
+    int signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
     struct process self;
-    if (signals < 0 || look_at(getpid(), &self) < 0) _exit(1);
-    own_birth = self.birth;
-    while (is_engine_there || commands) {
+    if (signals < 0 || read_process(getpid(), &self) < 0) _exit(1);
+    own_start_time = self.birth;
+    while (is_engine_connected || commands) {
         struct pollfd events[] = {
             {.fd = signals, .events = POLLIN},
-            {.fd = is_engine_there ? engine_socket : -1, .events = POLLIN},
+            {.fd = is_engine_connected ? engine_socket : -1, .events = POLLIN},
         };
-        long long left = (due - centiseconds()) * 10;
+        long long left = (next_check - centiseconds()) * 10;
         poll(events, 2, !commands ? -1 : left > 0 ? (int)left : 0);
-        while (is_engine_there && events[1].revents && hear()) continue;
+        while (is_engine_connected && events[1].revents && receive_order()) continue;
         struct signalfd_siginfo news[16];
         for (ssize_t size; (size = read(signals, news, sizeof news)) > 0;) {
             for (size_t index = 0; index < (size_t)size / sizeof *news; index++) {
                 // SIGUSR1 announces a stop request.
-                if (news[index].ssi_signo == SIGUSR1) due = 0;
+                if (news[index].ssi_signo == SIGUSR1) next_check = 0;
             }
         }
         reap();
-        if (commands && centiseconds() >= due) due = look();
+        if (commands && centiseconds() >= next_check) next_check = check_commands();
         sweep();
     }
     _exit(0);
@@ -525,7 +525,7 @@ static int spawn_supervisor(pid_t *process, int socket, const char *variables, s
     for (size_t index = 0; index < size; index++) count += variables[index] == 0;
     char **environment = calloc(count + 1, sizeof *environment), *text = (char *)variables;
     if (!environment) return ENOMEM;
-    list(&text, text + size, count, environment);
+    split_strings(&text, text + size, count, environment);
     posix_spawn_file_actions_t actions;
     posix_spawn_file_actions_init(&actions);
     posix_spawnattr_t attributes;
