@@ -1,20 +1,20 @@
-# make demo            breaks a ZooKeeper ensemble, and the daemon notices and heals it while you watch; CASE=data tells the second story
+# make demo            breaks a ZooKeeper ensemble and shows the daemon detecting and fixing it; CASE=data shows a data loss instead
 # make demo CASE=cascade   kills two of three brokers; with KAFKA_HOME=DIR they are real, and the demo counts lost records
-# make test            every test, real processes included
-# make test-kafka KAFKA_HOME=DIR   every Kafka runbook on real brokers; MODES= and CASES= select (docs/lab.md)
-# make check           format, tidy and unit tests, without real servers: for before a commit
+# make test            runs every test, including those with real servers
+# make test-kafka KAFKA_HOME=DIR   runs every Kafka runbook on real brokers; select with MODES= and CASES= (docs/lab.md)
+# make check           runs the linters and the tests except the integration tests; use it before a commit
 # make generate        rewrites schemas/, docs/reference/ and the lists of diagnostics
-# make incidents       what unguarded automation did in public incidents, and what Selfheal does in the same worlds
-# make bench           figures beside a bare baseline in the same run
-# make bench-watch     looks at 1,000 to 10,000 nodes beside a bare loop, and the daemon at rest with 1,000
-# make bench-trigger    from an alert to the command that it starts, beside a server in C
-# make bench-fleet     commands over SSH on 20, 200 and 1,000 hosts, beside other clients; PEERS=FOLDER names their programs
-# make bench-prover    the search of `selfheal verify` beside spin and C, every shipped runbook proved, simulated hours a second
-# make torture         kills the engine 200 times while it heals, puts hosts in every trouble, sends 100,000 odd parameters through each
-#                      shell, and ends the engine wherever it makes a difference, in every runbook and in virtual time; goes on where it was stopped.
+# make incidents       compares unguarded automation with Selfheal in simulations of public incidents
+# make bench           measures the engine against minimal baselines
+# make bench-watch     measures probing 1,000 to 10,000 nodes against an epoll loop, and the idle daemon with 1,000 nodes
+# make bench-trigger   measures the latency from an alert to its command against a server in C
+# make bench-fleet     measures commands over SSH on 20, 200 and 1,000 hosts against other clients; PEERS=DIR has their programs
+# make bench-prover    measures `selfheal verify` against spin and C, the proofs of the shipped runbooks, and the simulator's speed
+# make torture         kills the engine 200 times during recovery, injects host faults, sends 100,000 generated parameters through each
+#                      shell, and crashes a simulated engine at every relevant point of every runbook; resumes where it was stopped.
 #                      It also runs the verifier's tests with full-size clusters and all mutants
-# make fuzz            drives parser, checker and CEL with libFuzzer for ten minutes; SECONDS=60 for another time
-# make hostile         measures a release build on files that nobody would write on purpose
+# make fuzz            fuzzes the parser, the checker and CEL with libFuzzer for ten minutes; SECONDS=60 sets another duration
+# make hostile         measures a release build on pathological input files
 .PHONY: demo incidents test test-kafka check build release bench bench-watch bench-trigger bench-fleet bench-prover torture fuzz hostile generate format clean
 
 SWIFT ?= swift
@@ -93,7 +93,7 @@ format:
 clean:
 	rm -rf .build .build-release .build-fuzz
 
-# Spelled out: make looks for no pattern rule behind a phony target.
+# The targets are listed explicitly because make does not apply pattern rules to phony targets.
 .PHONY: packages-build packages-demo packages-test
 packages-build packages-demo packages-test: packages-%:
 	scripts/packages $*
