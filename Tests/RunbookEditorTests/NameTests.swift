@@ -77,7 +77,7 @@ import Testing
         let verb = try self.edited("    probe:", "    pro¦be:")
         #expect(verb.hover { "the page about \($0)" } == "the page about probe")
         let key = try self.edited("    timeout:", "    time¦out:")
-        #expect(key.hover()?.hasPrefix("How long") ?? false)
+        #expect(key.hover()?.hasPrefix("The time limit") ?? false)
     }
 
     @Test(arguments: [

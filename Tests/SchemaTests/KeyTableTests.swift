@@ -61,6 +61,9 @@ import Testing
 private struct WrongValues {
     static let value: JSON = [["wrong"]]
 
+    /// Keys that are read only beside another one, which no rule of their table says.
+    private static let companions = ["public_key": "agent", "unless": "notifies"]
+
     private(set) var files: [(key: String, file: JSON)] = []
     private var seen: Set<String> = []
 
@@ -88,7 +91,7 @@ private struct WrongValues {
         for case .key(name, let other) in table.rules {
             names.insert(other)
         }
-        names.insert(name)
+        names.formUnion([name, self.companions[name] ?? name])
         for rule in table.rules {
             if case .exactlyOne(let groups) = rule {
                 names.formUnion(groups.first { !names.isDisjoint(with: $0) } ?? groups[0])
@@ -106,7 +109,7 @@ private struct WrongValues {
         case .int(let range): range.lowerBound.settingJSON
         case .list(let element): [self.sample(of: element)]
         case .table(let table): .object(self.members(of: table()))
-        default: "a"
+        default: type.alternatives[0].label?.hasPrefix("duration") == true ? "1h" : "a"
         }
     }
 }
