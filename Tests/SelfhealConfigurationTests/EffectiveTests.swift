@@ -132,6 +132,17 @@ import Testing
         #expect(loaded.configuration?.watch.downAfter == 3)
     }
 
+    @Test func `the defaults that are shown are those that the reader uses`() throws {
+        let loaded = Loaded.withCluster("logging: { level: WARNING }\nwatch: { flap: { changes: 9 } }")
+        let configuration = try #require(loaded.configuration)
+        #expect(configuration.logging.level == .warning && configuration.watch.flapChanges == 9)
+        let root = try #require(EffectiveConfiguration(loaded.result, withDefaults: true)).root
+        #expect(root["logging"]?["backup_count"] == .scalar(.int(Int64(configuration.logging.backups)), .default))
+        #expect(root["watch"]?["flap"]?["within"] == .scalar(.string("\(configuration.watch.flapWindow)"), .default))
+        // Keys without a default, and sections that are off, are not shown.
+        #expect(root["watch"]?["channels"] == nil && root["watch"]?["touch"] == nil && root["http"] == nil)
+    }
+
     // Goal: what is printed means what was read.
     // Method: load it again, with all that is not said by default.
     @Test func `what is printed can be read again`() throws {
