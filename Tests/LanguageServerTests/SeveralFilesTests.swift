@@ -42,7 +42,7 @@ import Testing
         )
         let message = try #require(Self.messages(broken).first)
         #expect(Self.messages(broken).count == 1)
-        #expect(message.hasPrefix("the called runbook '/restart.yaml' has a mistake: "), "\(message)")
+        #expect(message.hasPrefix("the called runbook '/restart.yaml' has an error: "), "\(message)")
         let diagnostic = broken["diagnostics"]?[0]
         #expect(diagnostic?["range"]?["start"] == ["line": 3, "character": 21], "\(broken)")
         let related = diagnostic?["relatedInformation"]?[0]?["location"]

@@ -7,7 +7,7 @@ import Testing
 
 /// The runbooks that we ship, rehearsed in the scenarios that we ship.
 @Suite struct ShippedScenarioTests {
-    @Test func `a cascade is recovered by the seeds' timeline`() throws {
+    @Test func `a cascade is recovered on the expected timeline`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("cascade_failure"),
             in: Rehearsing.scenario("cascade")

@@ -258,7 +258,7 @@ import Testing
         expectProblem(
             106,
             "'down_by_us' cannot be -1",
-            help: "it is 0 to 100000",
+            help: "use a value from 0 to 100000",
             in: runbook(withHead: "properties:\n  - at_most: { down_by_us: ❶-1❶, of: ensemble }")
         )
     }

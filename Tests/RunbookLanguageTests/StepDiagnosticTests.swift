@@ -326,7 +326,7 @@ import Testing
         expectProblem(
             106,
             "'max_visits' cannot be 0",
-            help: "it is 1 to 1000",
+            help: "use a value from 1 to 1000",
             in: runbook(withStep: "pause: 5s\nmax_visits: ❶0❶")
         )
         expectProblem(
@@ -363,7 +363,7 @@ import Testing
         expectProblem(
             120,
             "'choose' has '\(key)' twice",
-            help: "take one of them out",
+            help: "remove one of them",
             note: "the first is here",
             in: runbook(withStep: "choose:\n  - \(key): ❷look❷\n  - ❶\(key)❶: other")
         )

@@ -130,6 +130,6 @@ import Testing
     @Test func `kinds have names for messages`() throws {
         let document = YAMLDocument.parse(SourceFile(path: "k", text: "[1, x, true, ~, [], {}]"))
         let nodes = try #require(document.root?.sequence)
-        #expect(nodes.map(\.kindName) == ["a number", "text", "a boolean", "nothing", "a list", "a mapping"])
+        #expect(nodes.map(\.kindName) == ["a number", "text", "a boolean", "empty", "a list", "a mapping"])
     }
 }

@@ -339,14 +339,14 @@ private struct Example {
     @Test func `what is shown as effective is what came of these words`() throws {
         let loaded = Loaded(Self.cluster + "watch: { cooldown: 1s }\nrecovery: { initial_delay_seconds: 900 }").result
         let shown = try #require(EffectiveConfiguration(loaded, withDefaults: true)).yaml
-        #expect(shown.contains(/cooldown: "?15m"? +# with recovery.initial_delay_seconds/), "\(shown)")
+        #expect(shown.contains(/cooldown: "?15m"? +# from recovery.initial_delay_seconds/), "\(shown)")
     }
 
     @Test func `a refusal says where the meaning is to be had instead`() throws {
         for name in ["plugins", "high availability", "disaster recovery", "network security"] {
             let example = try #require(Self.examples.first { $0.name == name })
             for diagnostic in Self.load(example).diagnostics {
-                #expect(diagnostic.help?.contains("; delete it") == true, "\(name): \(diagnostic.message)")
+                #expect(diagnostic.help?.contains("; remove it") == true, "\(name): \(diagnostic.message)")
             }
         }
     }
