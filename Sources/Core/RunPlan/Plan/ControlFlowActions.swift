@@ -1,0 +1,78 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+package struct ChooseAction: Hashable, Sendable, Codable {
+    package struct Branch: Hashable, Sendable, Codable {
+        package var when: Expression
+        package var next: Destination
+
+        package init(when: Expression, next: Destination) {
+            self.when = when
+            self.next = next
+        }
+
+        /// Why a run goes this way, when it does.
+        package var reason: String {
+            "'\(self.when.text)' holds"
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case when = "when"
+            case next = "next"
+        }
+    }
+
+    package var branches: [Branch]
+    package var otherwise: Destination
+    /// Where an unknown condition leads; without one, unknown is `otherwise`.
+    package var ifUnknown: Destination?
+
+    package init(branches: [Branch], otherwise: Destination, ifUnknown: Destination?) {
+        self.branches = branches
+        self.otherwise = otherwise
+        self.ifUnknown = ifUnknown
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case branches = "branches"
+        case otherwise = "otherwise"
+        case ifUnknown = "ifUnknown"
+    }
+}
+
+package struct ForEachAction: Hashable, Sendable, Codable {
+    package var name: String
+    package var elements: Expression
+    package var body: RegionID
+    /// How many iterations at once.
+    package var serial: TargetCount
+    package var pause: Milliseconds
+    package var stopAfterFailures: Int
+
+    package init(
+        name: String,
+        elements: Expression,
+        body: RegionID,
+        serial: TargetCount,
+        pause: Milliseconds,
+        stopAfterFailures: Int
+    ) {
+        self.name = name
+        self.elements = elements
+        self.body = body
+        self.serial = serial
+        self.pause = pause
+        self.stopAfterFailures = stopAfterFailures
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case elements = "elements"
+        case body = "body"
+        case serial = "serial"
+        case pause = "pause"
+        case stopAfterFailures = "stopAfterFailures"
+    }
+}

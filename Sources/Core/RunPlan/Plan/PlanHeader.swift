@@ -1,0 +1,100 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+package struct PlanParameter: Hashable, Sendable, Codable {
+    package enum Kind: Hashable, Sendable, Codable {
+        case string
+        case int
+        case bool
+        case duration
+        case choice(values: [String])
+        /// Known to nobody but who it is for: a run keeps where it is found, and not what it is.
+        case secret
+
+        private enum CodingKeys: String, CodingKey {
+            case string = "string"
+            case int = "int"
+            case bool = "bool"
+            case duration = "duration"
+            case choice = "choice"
+            case secret = "secret"
+        }
+
+        private enum ChoiceCodingKeys: String, CodingKey { case values = "values" }
+    }
+
+    package var name: String
+    package var kind: Kind
+    /// Without one, the parameter must be given.
+    package var defaultValue: Fact?
+    package var description: String?
+
+    package init(name: String, kind: Kind, defaultValue: Fact?, description: String?) {
+        self.name = name
+        self.kind = kind
+        self.defaultValue = defaultValue
+        self.description = description
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case kind = "kind"
+        case defaultValue = "defaultValue"
+        case description = "description"
+    }
+}
+
+/// A named list of nodes: those of the inventory that fit every condition given.
+package struct Selection: Hashable, Sendable, Codable {
+    package var name: String
+    package var role: String?
+    package var datacenter: Template?
+    /// The names that stand there; those that a parameter tells are beside them.
+    package var nodes: [NodeName]?
+    package var computedNodes: [Template]?
+
+    package init(
+        name: String,
+        role: String? = nil,
+        datacenter: Template? = nil,
+        nodes: [NodeName]? = nil,
+        computedNodes: [Template]? = nil
+    ) {
+        self.name = name
+        self.role = role
+        self.datacenter = datacenter
+        self.nodes = nodes
+        self.computedNodes = computedNodes
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case role = "role"
+        case datacenter = "datacenter"
+        case nodes = "nodes"
+        case computedNodes = "computedNodes"
+    }
+}
+
+package struct PlanLock: Hashable, Sendable, Codable {
+    package var name: String
+    package var wait: Milliseconds
+
+    package init(name: String, wait: Milliseconds) {
+        self.name = name
+        self.wait = wait
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case wait = "wait"
+    }
+}
+
+package enum Autonomy: String, Hashable, Sendable, Codable, CaseIterable {
+    case observe = "observe"
+    case approve = "approve"
+    case automatic = "automatic"
+}

@@ -1,0 +1,184 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+package import RunVocabulary
+
+/// One step: what is done, under which guards and bounds, and where each outcome leads.
+package struct PlanState: Hashable, Sendable, Codable {
+    package var step: StepName
+    package var title: String?
+    package var place: Place
+    package var action: PlanAction
+    /// Skip unless this holds; unknown refuses.
+    package var when: Expression?
+    /// Refuse unless this holds; evaluated before each target, immediately before the act, on fresh facts.
+    package var require: Expression?
+    package var retry: Retry?
+    package var deadline: Milliseconds?
+    /// The timeout of its action, where only the parameters or earlier steps tell it; it takes the place of the action's own.
+    package var timeout: Expression?
+    /// The pause between the iterations of its loop, likewise.
+    package var pause: Expression?
+    /// What undoes it; walked only when the runbook fails and says that it undoes.
+    package var undo: RegionID?
+    /// How often the state may be entered in one run of its region; a jump back needs more than one.
+    package var maxVisits = 1
+    package var routes: Routes
+
+    package init(step: StepName, place: Place, action: PlanAction, routes: Routes) {
+        self.step = step
+        self.place = place
+        self.action = action
+        self.routes = routes
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case step = "step"
+        case title = "title"
+        case place = "place"
+        case action = "action"
+        case when = "when"
+        case require = "require"
+        case retry = "retry"
+        case deadline = "deadline"
+        case timeout = "timeout"
+        case pause = "pause"
+        case undo = "undo"
+        case maxVisits = "maxVisits"
+        case routes = "routes"
+    }
+}
+
+/// Where each outcome of a state leads.
+///
+/// `skipped` goes where `succeeded` goes. `cancelled` is no route: it ends the run. A missing `inDoubt` means that the run
+/// waits for a person instead of going on.
+package struct Routes: Hashable, Sendable, Codable {
+    package var succeeded: Destination
+    package var failed: Destination
+    package var timedOut: Destination
+    package var refused: Destination
+    package var inDoubt: Destination?
+
+    package init(succeeded: Destination, otherwise: Destination) {
+        self.succeeded = succeeded
+        self.failed = otherwise
+        self.timedOut = otherwise
+        self.refused = otherwise
+    }
+
+    package func destination(of outcome: Outcome) -> Destination {
+        switch outcome {
+        case .succeeded, .skipped: self.succeeded
+        case .failed: self.failed
+        case .timedOut: self.timedOut
+        case .refused: self.refused
+        case .inDoubt: self.inDoubt ?? .fail
+        case .cancelled: .fail
+        }
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case succeeded = "succeeded"
+        case failed = "failed"
+        case timedOut = "timedOut"
+        case refused = "refused"
+        case inDoubt = "inDoubt"
+    }
+}
+
+package enum Destination: Hashable, Sendable {
+    /// Another state of the same region.
+    case state(Int)
+    /// The end of the region.
+    case end
+    /// The run fails: `on_failure`, then `finally`.
+    case fail
+}
+
+extension Destination: Codable {
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        if let index = try? container.decode(Int.self) {
+            self = .state(index)
+            return
+        }
+        switch try container.decode(String.self) {
+        case "end": self = .end
+        case "fail": self = .fail
+        case let other:
+            throw DecodingError.dataCorruptedError(
+                in: container,
+                debugDescription: "unknown destination '\(other)'"
+            )
+        }
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        switch self {
+        case .state(let index): try container.encode(index)
+        case .end: try container.encode("end")
+        case .fail: try container.encode("fail")
+        }
+    }
+}
+
+/// A line and column of the runbook, both counted from one.
+package struct Place: Hashable, Sendable, Codable {
+    package let line: Int
+    package let column: Int
+
+    package init(line: Int, column: Int) {
+        self.line = line
+        self.column = column
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case line = "line"
+        case column = "column"
+    }
+}
+
+package struct Retry: Hashable, Sendable, Codable {
+    package enum Backoff: String, Hashable, Sendable, Codable, CaseIterable {
+        case fixed = "fixed"
+        case exponential = "exponential"
+    }
+
+    /// How many times in all, the first one included.
+    package var attempts: Int
+    package var backoff: Backoff
+    package var initial: Milliseconds
+    package var max: Milliseconds
+    package var jitter: Bool
+    /// No attempt begins later than this after the first one.
+    package var within: Milliseconds?
+
+    package init(attempts: Int, backoff: Backoff, initial: Milliseconds, max: Milliseconds, jitter: Bool) {
+        self.attempts = attempts
+        self.backoff = backoff
+        self.initial = initial
+        self.max = max
+        self.jitter = jitter
+    }
+
+    /// The longest wait before attempt `number`, counted from one; jitter only shortens it.
+    package func wait(before number: Int) -> Milliseconds {
+        switch self.backoff {
+        case .fixed: return self.initial
+        case .exponential:
+            let doublings = Swift.min(Swift.max(number - 2, 0), 30)
+            return Swift.min(self.initial * (1 << doublings), self.max)
+        }
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case attempts = "attempts"
+        case backoff = "backoff"
+        case initial = "initial"
+        case max = "max"
+        case jitter = "jitter"
+        case within = "within"
+    }
+}

@@ -1,0 +1,125 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+// Swift names the key of an unlabelled associated value `_0`, and stores contain that key.
+// swift-format-ignore-file: NoLeadingUnderscores
+
+package import RunVocabulary
+
+/// A command on each target, in batches.
+package struct RunAction: Hashable, Sendable, Codable {
+    /// Without targets it runs on the engine's own machine (`local: true`).
+    package var targets: Targets?
+    package var command: CommandSpecification
+    /// What its step says that it does.
+    package var effect: EffectClass
+    /// What its command is known to do, where that is more.
+    package var knownEffect: EffectClass?
+    package var repeating: RepeatPolicy
+    /// Per target and attempt.
+    package var timeout: Milliseconds
+    package var batch: Batch
+    package var verify: Verify?
+    package var become: BecomeChoice?
+    /// A command's variables; a script has its own.
+    package var environment: [NamedTemplate]?
+    /// Where it runs, in place of the home folder.
+    package var directory: Template?
+    /// What it reads, in place of nothing.
+    package var input: Template?
+
+    package init(
+        targets: Targets?,
+        command: CommandSpecification,
+        effect: EffectClass,
+        repeating: RepeatPolicy,
+        timeout: Milliseconds,
+        batch: Batch,
+        verify: Verify?
+    ) {
+        self.targets = targets
+        self.command = command
+        self.effect = effect
+        self.repeating = repeating
+        self.timeout = timeout
+        self.batch = batch
+        self.verify = verify
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case targets = "targets"
+        case command = "command"
+        case effect = "effect"
+        case knownEffect = "knownEffect"
+        case repeating = "repeating"
+        case timeout = "timeout"
+        case batch = "batch"
+        case verify = "verify"
+        case become = "become"
+        case environment = "environment"
+        case directory = "directory"
+        case input = "input"
+    }
+}
+
+extension RunAction {
+    /// What everybody goes by who guards, proves or counts: a word in a runbook makes no command milder than it is.
+    package var fullEffect: EffectClass { self.knownEffect ?? self.effect }
+}
+
+package enum CommandSpecification: Hashable, Sendable, Codable {
+    case service(name: String, verb: ServiceVerb)
+    /// Every element arrives byte for byte.
+    case command([Template])
+    /// A POSIX sh text in which nothing is interpolated; values come in through the environment.
+    case script(text: String, environment: [NamedTemplate])
+
+    private enum CodingKeys: String, CodingKey {
+        case service = "service"
+        case command = "command"
+        case script = "script"
+    }
+
+    private enum ServiceCodingKeys: String, CodingKey {
+        case name = "name"
+        case verb = "verb"
+    }
+
+    private enum CommandCodingKeys: String, CodingKey { case _0 = "_0" }
+
+    private enum ScriptCodingKeys: String, CodingKey {
+        case text = "text"
+        case environment = "environment"
+    }
+}
+
+package struct NamedTemplate: Hashable, Sendable, Codable {
+    package var name: String
+    package var value: Template
+
+    package init(name: String, value: Template) {
+        self.name = name
+        self.value = value
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case name = "name"
+        case value = "value"
+    }
+}
+
+package enum ServiceVerb: String, Hashable, Sendable, Codable, CaseIterable {
+    case start = "start"
+    case stop = "stop"
+    case restart = "restart"
+    case status = "status"
+
+    package var effect: EffectClass {
+        switch self {
+        case .start: .starts
+        case .stop: .stops
+        case .restart: .restarts
+        case .status: .reads
+        }
+    }
+}
