@@ -344,8 +344,8 @@ let package = Package(
         tests(
             "GeneratedFilesTests",
             [
-                "KeyTables", "RunSimulator", "RunVocabulary", "RunbookLanguage", "RunbookTesting",
-                "SelfhealConfiguration", "TestSupport", "selfheal",
+                "CELExpressions", "KeyTables", "RunPlan", "RunSimulator", "RunVocabulary", "RunbookLanguage",
+                "RunbookTesting", "SelfhealConfiguration", "TestSupport", "selfheal",
             ]
         ),
         tests("HTTPServiceTests", ["HTTPService", "TestSupport"]),

@@ -19,8 +19,8 @@ import Testing
         resolverFile: String = "/dev/null",
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
-        let question = DNSProbeSpec(name: name, type: type, server: server)
-        return try await ProbeBench.look(.dns(question), resolverFile: resolverFile, timeout: timeout)
+        let question = ProbeCall(.dns, ["name": name, "type": type.rawValue, "server": server])
+        return try await ProbeBench.look(.generic(question), resolverFile: resolverFile, timeout: timeout)
     }
 
     @Test func `a real server tells addresses of both types, aliases included, and what there is not`() async throws {

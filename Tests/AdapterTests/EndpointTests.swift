@@ -35,11 +35,14 @@ import Testing
             )
             #expect(facts["status"] == .int(200))
             #expect(facts["body"]?.text.hasPrefix("Basic <secret> http://selfheal") == true)
-            let jmx = JMXProbeSpec(url: nil, port: port, mbean: "a:b=c", attribute: "d", path: nil)
-            _ = try await ProbeBench.look(.jmx(jmx), at: node, endpoints: [endpoint])
+            let jmx = ProbeCall(.jmx, ["port": port, "mbean": "a:b=c", "attribute": "d"])
+            _ = try await ProbeBench.look(.generic(jmx), at: node, endpoints: [endpoint])
             var bearer = HTTPEndpoint(url: url)
             bearer.token = endpoint.password
-            _ = try await ProbeBench.look(.prometheus(PrometheusProbeSpec(url: url, query: "up")), endpoints: [bearer])
+            _ = try await ProbeBench.look(
+                .generic(ProbeCall(.prometheus, ["url": url, "query": "up"])),
+                endpoints: [bearer]
+            )
             bearer.token = .file("\(folder)/missing")
             let missing = try await ProbeBench.look(.http(url: url, port: nil, path: "/"), endpoints: [bearer])
             #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/missing"), "\(missing)")
@@ -80,9 +83,9 @@ import Testing
         func template(_ text: String) throws -> Template {
             Template(try #require(CELTemplate.parse(text).0), place: Place(line: 1, column: 1))
         }
-        let tls = TLSProbeSpec(address: try template("${{ target.host }}:9093"), port: nil, name: nil)
-        let address = TLSProbeSpec(address: "[::1]:9093", port: nil, name: nil)
-        #expect(NodeMonitor(probe: .tls(tls)).question(about: node) == .tls(address))
+        let tls = ProbeCall(.tls, texts: ["address": try template("${{ target.host }}:9093")], literals: [:])
+        let address = ProbeCall(.tls, ["address": "[::1]:9093"])
+        #expect(NodeMonitor(probe: .generic(tls)).question(about: node) == .generic(address))
         let http = HTTPProbeSpec(url: try template("http://${{ target.host }}:80/"), port: nil, path: nil)
         let question = try #require(NodeMonitor(probe: .http(http)).question(about: node))
         #expect(question == .http(url: "http://[::1]:80/", port: nil, path: "/") && question.asks(node))

@@ -61,8 +61,8 @@ import Testing
     ) async throws -> [String: Fact] {
         var node = ProbeBench.node()
         node.ports["agent"] = Int(port)
-        let question = JMXProbeSpec(url: nil, port: "agent", mbean: mbean, attribute: attribute, path: path)
-        return try await ProbeBench.look(.jmx(question), at: node)
+        let question = ProbeCall(.jmx, ["port": "agent", "mbean": mbean, "attribute": attribute, "path": path])
+        return try await ProbeBench.look(.generic(question), at: node)
     }
 
     @Test func `numbers, texts and parts of a value are read`() async throws {
@@ -81,14 +81,14 @@ import Testing
         }
         #expect(lost.isNaN)
 
-        let whole = JMXProbeSpec(
-            url: "http://127.0.0.1:\(agent.port)/jolokia",
-            port: nil,
-            mbean: #"kafka.server:name="a/b",type=X"#,
-            attribute: "Load",
-            path: nil
+        let whole = ProbeCall(
+            .jmx,
+            [
+                "url": "http://127.0.0.1:\(agent.port)/jolokia", "mbean": #"kafka.server:name="a/b",type=X"#,
+                "attribute": "Load",
+            ]
         )
-        #expect(try await ProbeBench.look(.jmx(whole))["value"] == .double(0.25))
+        #expect(try await ProbeBench.look(.generic(whole))["value"] == .double(0.25))
     }
 
     @Test func `what is no single value, or not there, is a problem and no number`() async throws {
@@ -121,8 +121,8 @@ import Testing
             let facts = try await Self.look(port, "Load")
             #expect(facts["answered"] == .bool(false), "\(facts)")
         }
-        let question = JMXProbeSpec<String>(url: nil, port: "nowhere", mbean: "a:b=c", attribute: "d", path: nil)
-        let facts = try await ProbeBench.look(.jmx(question), at: ProbeBench.node())
+        let question = ProbeCall(.jmx, ["port": "nowhere", "mbean": "a:b=c", "attribute": "d"])
+        let facts = try await ProbeBench.look(.generic(question), at: ProbeBench.node())
         #expect(facts["answered"] == nil && facts.problemText.contains("'nowhere'"), "\(facts)")
     }
 }

@@ -68,7 +68,7 @@ import Testing
                 ]
             )
             // Whatever is reported is a field that expressions know.
-            let known = Set(ResultTypes.kafka.fields.map(\.name))
+            let known = Set(ProbeDescriptor.kafka.fields.map(\.name))
             #expect(known.isSuperset(of: report.facts.keys))
         }
     }

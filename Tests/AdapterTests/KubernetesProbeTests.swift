@@ -16,10 +16,8 @@ import Testing
 
 /// Questions about pods, put to a server that answers as the API of Kubernetes does, and to others that do not.
 @Suite struct KubernetesProbeTests {
-    private typealias Question = KubernetesProbeSpec<String>
-
     private static func look(
-        _ question: Question,
+        _ question: ProbeCall<String>,
         _ access: KubernetesAccess?,
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
@@ -29,7 +27,7 @@ import Testing
         let runner = LiveProbeRunner(prober: prober, client: client, transfer: transfer)
         var inventory = Inventory(clusterName: "practice", clusterID: "", nodes: [], services: [])
         inventory.kubernetes = access
-        let order = ProbeRequest(question: .kubernetes(question), targets: [], timeout: timeout)
+        let order = ProbeRequest(question: .generic(question), targets: [], timeout: timeout)
         let reports = await runner.probe(order, in: inventory)
         await transfer.shutdown()
         await client.shutDown()
@@ -105,16 +103,16 @@ import Testing
             "\(path)/kafka-2": Self.pod("kafka-2", isLeaving: true),
         ])
         defer { server.stop() }
-        let ready = try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), access)
+        let ready = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), access)
         #expect(ready["answered"] == .bool(true) && ready["ready"] == .bool(true), "\(ready)")
         #expect(ready["phase"] == .string("Running") && ready["restarts"] == .int(3) && ready["problem"] == .string(""))
-        let sick = try await Self.look(Question(namespace: "kafka", pod: "kafka-1"), access)
+        let sick = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"]), access)
         #expect(sick["ready"] == .bool(false) && sick["reason"] == .string("CrashLoopBackOff"), "\(sick)")
         #expect(sick["not_ready"] == .strings(["kafka-1"]) && sick["ready_pods"] == .int(0))
-        let leaving = try await Self.look(Question(namespace: "kafka", pod: "kafka-2"), access)
+        let leaving = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-2"]), access)
         #expect(leaving["ready"] == .bool(false) && leaving["reason"] == .string("Terminating"), "\(leaving)")
         // That it is not there is an answer.
-        let gone = try await Self.look(Question(namespace: "kafka", pod: "kafka-3"), access)
+        let gone = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-3"]), access)
         #expect(gone["ready"] == .bool(false) && gone["pods"] == .int(0), "\(gone)")
         #expect(gone["problem"] == .string("there is no pod 'kafka-3' in 'kafka'"))
     }
@@ -135,7 +133,7 @@ import Testing
         ])
         defer { server.stop() }
         func look(_ selector: String) async throws -> [String: Fact] {
-            try await Self.look(Question(namespace: "kafka", selector: selector), access)
+            try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": selector]), access)
         }
         let some = try await look("app=kafka,tier in (a)")
         #expect(some["pods"] == .int(2) && some["ready_pods"] == .int(1) && some["ready"] == .bool(false), "\(some)")
@@ -159,13 +157,19 @@ import Testing
             "/api/v1/pods?limit=1": Self.list([]),
         ])
         defer { server.stop() }
-        for question in [Question(namespace: "kafak", pod: "kafka-0"), Question(namespace: "kafak", selector: "a")] {
+        for question in [
+            ProbeCall(.kubernetes, ["namespace": "kafak", "pod": "kafka-0"]),
+            ProbeCall(.kubernetes, ["namespace": "kafak", "selector": "a"]),
+        ] {
             let facts = try await Self.look(question, access)
             #expect(facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
             #expect(facts.problemText == "the namespace 'kafak' does not exist")
         }
-        #expect(try await Self.look(Question(namespace: "busy", pod: "kafka-0"), access)["ready"] == .bool(false))
-        let hidden = try await Self.look(Question(namespace: "hidden", pod: "kafka-0"), access)
+        #expect(
+            try await Self.look(ProbeCall(.kubernetes, ["namespace": "busy", "pod": "kafka-0"]), access)["ready"]
+                == .bool(false)
+        )
+        let hidden = try await Self.look(ProbeCall(.kubernetes, ["namespace": "hidden", "pod": "kafka-0"]), access)
         #expect(hidden["ready"] == nil && hidden.problemText.contains("may not exist"), "\(hidden)")
 
         // A Role, unlike a ClusterRole, proves that its namespace exists.
@@ -174,7 +178,10 @@ import Testing
             "/api/v1/pods?limit=1": forbidden,
         ])
         defer { other.stop() }
-        #expect(try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), scoped)["ready"] == .bool(false))
+        #expect(
+            try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), scoped)["ready"]
+                == .bool(false)
+        )
     }
 
     @Test func `a failing init container gives the reason and the restarts`() throws {
@@ -183,7 +190,11 @@ import Testing
             with: #""initContainerStatuses":[{"restartCount":0,"state":{"terminated":{"exitCode":0}}},"#
                 + #"{"restartCount":17,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}],"containerStatuses""#
         )
-        let facts = KubernetesAnswer(Question(namespace: "kafka", pod: "kafka-0"), 200, try JSON(parsing: pod)).facts
+        let facts = KubernetesAnswer(
+            ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]),
+            200,
+            try JSON(parsing: pod)
+        ).facts
         #expect(facts["reason"] == .string("Init:CrashLoopBackOff") && facts["restarts"] == .int(17), "\(facts)")
     }
 
@@ -194,7 +205,7 @@ import Testing
         try await ProbeBench.inFolder { folder in
             var access = open
             access.token = .file("\(folder)/token")
-            let question = Question(namespace: "kafka", pod: "kafka-0")
+            let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
             let missing = try await Self.look(question, access)
             #expect(missing["answered"] == nil && missing.problemText.contains("\(folder)/token"), "\(missing)")
             try "first\n".write(toFile: "\(folder)/token", atomically: true, encoding: .utf8)
@@ -218,17 +229,17 @@ import Testing
     func `an answer of another form tells nothing of the pod`(body: String) async throws {
         let (server, access) = try Self.server(["/api/v1/namespaces/kafka/pods/kafka-0": body])
         defer { server.stop() }
-        let facts = try await Self.look(Question(namespace: "kafka", pod: "kafka-0"), access)
+        let facts = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), access)
         #expect(facts["answered"] == .bool(true) && facts["ready"] == nil && facts["pods"] == nil, "\(facts)")
         #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
     }
 
     @Test func `what cannot be asked is said, and silence and refusal say nothing of the pod`() async throws {
-        let question = Question(namespace: "kafka", pod: "kafka-0")
+        let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
         let nobody = try await Self.look(question, nil)
         #expect(nobody.problemText.contains("kubernetes: { url"), "\(nobody)")
         let path = try await Self.look(
-            Question(namespace: "kafka", pod: "../secrets"),
+            ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "../secrets"]),
             KubernetesAccess(url: "http://127.0.0.1:1")
         )
         #expect(path.problemText.contains("'../secrets'"), "\(path)")
@@ -262,8 +273,10 @@ import Testing
             #expect(facts["answered"] == .bool(false) && facts["ready"] == nil, "\(facts)")
             // Kubernetes that refuses is not a broker that does.
             let node = Node(name: "kafka-0", host: "127.0.0.1", roles: ["kafka_broker"])
-            let monitor = NodeMonitor(probe: .kubernetes(KubernetesProbeSpec(namespace: try Self.text("kafka"))))
-            let judged = monitor.judged(facts, about: node, asking: .kubernetes(question))
+            let monitor = NodeMonitor(
+                probe: .generic(ProbeCall(.kubernetes, texts: ["namespace": try Self.text("kafka")], literals: [:]))
+            )
+            let judged = monitor.judged(facts, about: node, asking: .generic(question))
             #expect(judged["serving"] == nil && judged["answered"] == nil, "\(judged)")
         }
     }
@@ -296,7 +309,7 @@ import Testing
                 """
             let words = ["-c", program, certificate.certificate, certificate.key, folder, "\(port)"]
             try await ProbeBench.serving(port, "/usr/bin/python3", words) {
-                let question = Question(namespace: "kafka", pod: "kafka-0")
+                let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
                 var access = KubernetesAccess(url: "https://127.0.0.1:\(port)")
                 let stranger = try await Self.look(question, access)
                 #expect(stranger["answered"] == nil && !stranger.problemText.isEmpty, "\(stranger)")

@@ -109,8 +109,12 @@ import Testing
             node.host = "127.0.0.2"
             let url = try Self.template("http://127.0.0.1:\(port)/")
             let page = NodeMonitor(probe: .http(HTTPProbeSpec(url: url, port: nil, path: nil)))
-            let query = PrometheusProbeSpec(url: try Self.template("http://127.0.0.1:\(port)"), query: url)
-            let metrics = NodeMonitor(probe: .prometheus(query), healthy: try Self.condition("result.value > 0.0"))
+            let query = ProbeCall(
+                .prometheus,
+                texts: ["url": try Self.template("http://127.0.0.1:\(port)"), "query": url],
+                literals: [:]
+            )
+            let metrics = NodeMonitor(probe: .generic(query), healthy: try Self.condition("result.value > 0.0"))
             for monitor in [page, metrics] {
                 let facts = try await Self.observe(node, by: [monitor])
                 #expect(facts["serving"] == nil && facts["health"] == nil && facts["answered"] == nil, "\(facts)")
@@ -123,7 +127,7 @@ import Testing
         try await TLSProbeTests.serving { port, certificate in
             var node = ProbeBench.node()
             node.ports["tls"] = Int(port)
-            let probe = ProbeSpecification.tls(TLSProbeSpec(address: nil, port: "tls", name: nil))
+            let probe = ProbeSpecification.generic(ProbeCall(.tls, texts: [:], literals: ["port": "tls"]))
             let stranger = try await Self.observe(node, by: [NodeMonitor(probe: probe)])
             #expect(stranger["serving"] == .bool(true), "\(stranger)")
             let rule = try Self.condition("result.trusted && result.days_left > 60")

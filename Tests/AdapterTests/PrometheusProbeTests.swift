@@ -17,7 +17,7 @@ import Testing
         at url: String,
         timeout: Milliseconds = .minutes(5)
     ) async throws -> [String: Fact] {
-        try await ProbeBench.look(.prometheus(PrometheusProbeSpec(url: url, query: query)), timeout: timeout)
+        try await ProbeBench.look(.generic(ProbeCall(.prometheus, ["url": url, "query": query])), timeout: timeout)
     }
 
     @Test func `a real Prometheus answers`() async throws {

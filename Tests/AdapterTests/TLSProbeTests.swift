@@ -14,7 +14,7 @@ import Testing
 /// Handshakes with OpenSSL's own server, and with what only says that it is one.
 @Suite struct TLSProbeTests {
     private static func question(_ port: UInt16, name: String? = nil) -> ProbeRequest.Question {
-        .tls(TLSProbeSpec(address: "127.0.0.1:\(port)", port: nil, name: name))
+        .generic(ProbeCall(.tls, ["address": "127.0.0.1:\(port)", "name": name]))
     }
 
     /// A server of OpenSSL's with a certificate that vouches for itself.
@@ -87,7 +87,7 @@ import Testing
         try await Self.serving(["-tls1_2"]) { port, certificate in
             var node = ProbeBench.node()
             node.ports["secure"] = Int(port)
-            let question = ProbeRequest.Question.tls(TLSProbeSpec(address: nil, port: "secure", name: nil))
+            let question = ProbeRequest.Question.generic(ProbeCall(.tls, ["port": "secure"]))
             let facts = try await ProbeBench.look(question, at: node, trusting: certificate)
             #expect(facts["trusted"] == .bool(true) && facts["protocol"] == .string("TLSv1.2"), "\(facts)")
         }
@@ -135,7 +135,7 @@ import Testing
 
     @Test(arguments: ["", "127.0.0.1", "127.0.0.1:0", "a b:1", "a/b:1", "2001:db8::1:443", "a:+1", "user@a:1"])
     func `an address that is none is not asked`(address: String) async throws {
-        let facts = try await ProbeBench.look(.tls(TLSProbeSpec(address: address, port: nil, name: nil)))
+        let facts = try await ProbeBench.look(.generic(ProbeCall(.tls, ["address": address])))
         #expect(facts["answered"] == nil && facts.problemText.contains("not a host and port"), "\(facts)")
     }
 

@@ -40,6 +40,10 @@ import Testing
         try Self.check("docs/reference/scenarios-and-tests.md", is: scenario.text)
     }
 
+    @Test func `the probe reference is current`() throws {
+        try Self.check("docs/reference/probes.md", is: ProbeReference.text)
+    }
+
     @Test func `the command reference is current`() throws {
         let help = try JSON(parsing: Self.output(of: ["--experimental-dump-help"]))
         let page = CommandReference(root: try #require(help["command"]))

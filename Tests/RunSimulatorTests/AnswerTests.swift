@@ -102,15 +102,15 @@ import Testing
         func told(_ question: ProbeRequest.Question) -> [String: Fact] {
             world.scriptedFacts(of: nil, asking: question)
         }
-        let port = world.facts(of: "host1", asking: .tls(TLSProbeSpec(address: nil, port: "9093", name: nil)))
+        let port = world.facts(of: "host1", asking: .generic(ProbeCall(.tls, ["port": "9093"])))
         #expect(port["trusted"] == .bool(true) && port["days_left"] == .int(3))
         #expect(port["not_after"] == .moment(Instant(milliseconds: 3 * 86_400_000)))
         #expect(port["names"] == .strings(["a.example"]))
-        let other = told(.tls(TLSProbeSpec(address: "b.example:443", port: nil, name: nil)))
+        let other = told(.generic(ProbeCall(.tls, ["address": "b.example:443"])))
         #expect(other["trusted"] == .bool(false) && other["days_left"] == .int(90))
 
         func query(_ text: String) -> [String: Fact] {
-            told(.prometheus(PrometheusProbeSpec(url: "http://p", query: text)))
+            told(.generic(ProbeCall(.prometheus, ["url": "http://p", "query": text])))
         }
         #expect(query("up == 0")["values"] == .samples([]) && query("up == 0")["value"] == nil)
         #expect(query("load")["value"] == .double(1.5))
@@ -121,21 +121,21 @@ import Testing
         #expect(samples.map(\.labels) == [["group": "a"], [:]] && samples[0].value == 7 && samples[1].value.isNaN)
         #expect(query("lag")["value"] == nil && query("other")["answered"] == nil)
 
-        let pod = told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", pod: "kafka-0")))
+        let pod = told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])))
         #expect(pod["ready"] == .bool(true) && pod["restarts"] == .int(4) && pod["phase"] == .string("Running"))
-        let pods = told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", selector: "app=kafka")))
+        let pods = told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "selector": "app=kafka"])))
         #expect(pods["ready"] == .bool(false) && pods["ready_pods"] == .int(2), "\(pods)")
         #expect(pods["not_ready"] == .strings(["kafka-1"]) && pods["reason"] == .string("CrashLoopBackOff"))
-        #expect(told(.kubernetes(KubernetesProbeSpec(namespace: "kafka", pod: "kafka-1")))["answered"] == nil)
+        #expect(told(.generic(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-1"])))["answered"] == nil)
 
         func addresses(_ name: String) -> Fact? {
-            told(.dns(DNSProbeSpec(name: name, type: .four, server: nil)))["addresses"]
+            told(.generic(ProbeCall(.dns, ["name": name])))["addresses"]
         }
         #expect(addresses("a.example") == .strings(["192.0.2.1", "192.0.2.2"]))
         #expect(addresses("gone.example") == .strings([]) && addresses("b.example") == nil)
 
         func attribute(_ mbean: String, _ attribute: String, _ path: String?) -> ProbeRequest.Question {
-            .jmx(JMXProbeSpec(url: nil, port: "1", mbean: mbean, attribute: attribute, path: path))
+            .generic(ProbeCall(.jmx, ["port": "1", "mbean": mbean, "attribute": attribute, "path": path]))
         }
         let heap = told(attribute("java.lang:type=Memory", "HeapMemoryUsage", "used"))
         #expect(heap["value"] == .double(5) && heap["text"] == .string("5.0"))

@@ -140,7 +140,8 @@ import Testing
         let all = try Rehearsing.scenario(text: Self.everything).answers
         #expect(
             all.suffix(5).map(\.question) == [
-                .tls("main"), .prometheus("up"), .dns("x"), .jmx("x"), .kubernetes("a/b"),
+                .generic(.tls, subject: "main"), .generic(.prometheus, subject: "up"), .generic(.dns, subject: "x"),
+                .generic(.jmx, subject: "x"), .generic(.kubernetes, subject: "a/b"),
             ]
         )
         let answers = Array(all.dropLast(5))

@@ -163,7 +163,7 @@ import Testing
             (.tcp(port: "broker"), .tcp(port: "broker"), "kafka1"),
         ]
         for (specification, question, node) in probes {
-            let fields = ResultTypes.result(of: specification).fields.map(\.name)
+            let fields = specification.descriptor.fields.map(\.name)
             let unknown = world.facts(of: node, asking: question).keys.filter { !fields.contains($0) }
             #expect(unknown == [])
         }

@@ -100,11 +100,11 @@ import Testing
         )
         #expect(inventory.kubernetes == access)
         #expect(inventory["kafka-0"]?.allMonitors.map(\.name) == ["kubernetes", "all"])
-        guard case .kubernetes(let question)? = inventory["kafka-0"]?.allMonitors.first?.probe else {
+        guard case .generic(let call)? = inventory["kafka-0"]?.allMonitors.first?.probe else {
             Issue.record("\(String(describing: inventory["kafka-0"]?.allMonitors))")
             return
         }
-        #expect(question.namespace.text == "streams" && question.pod?.text == "kafka-0" && question.selector == nil)
+        #expect(call.texts.mapValues(\.text) == ["namespace": "streams", "pod": "kafka-0"])
         #expect(inventory["other"]?.allMonitors.map(\.name) == ["all"])
     }
 

@@ -85,8 +85,12 @@ import Testing
     }
 
     private static func query(_ text: String) throws -> NodeMonitor {
-        let question = PrometheusProbeSpec(url: try Self.template("http://p:9090"), query: try Self.template(text))
-        return NodeMonitor(name: "query", probe: .prometheus(question))
+        let question = ProbeCall(
+            .prometheus,
+            texts: ["url": try Self.template("http://p:9090"), "query": try Self.template(text)],
+            literals: [:]
+        )
+        return NodeMonitor(name: "query", probe: .generic(question))
     }
 
     @Test func `one query that tells of a hundred nodes is asked once, also while its answer is on its way`()

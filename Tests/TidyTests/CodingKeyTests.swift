@@ -122,13 +122,24 @@ import Testing
         }
     }
 
+    /// The released keys of probes, which now come from descriptors; `StoredProbeTests` checks their bytes.
+    private static let probeKeys: [Substring] =
+        [
+            "tcp http zookeeper kafka tls prometheus dns jmx kubernetes ssh", "port", "ask", "ask", "command",
+            "address port name", "url query", "name type server", "url port mbean attribute path",
+            "namespace pod selector",
+        ] + Array(repeating: "_0", count: 6)
+
     /// Each line lists the keys of one released type.
     ///
     /// The fixture stores do not contain every key.
     @Test func `every released key keeps its spelling`() throws {
         let current = try Self.files().flatMap(Self.declarations).filter(\.hasRawStrings).map { Set($0.rawValues) }
         let released = try Repository.file("Tests/CompatibilityTests/Fixtures/16be4cd/coding-keys.txt")
-        let lines = released.text.split(separator: "\n")
+        var lines = released.text.split(separator: "\n")
+        for line in Self.probeKeys {
+            lines.remove(at: try #require(lines.firstIndex(of: line)))
+        }
         let sets = lines.map { Set($0.split(separator: " ")) }
         for line in Set(lines) {
             let keys = line.split(separator: " ")

@@ -168,12 +168,15 @@ extension ProbeRequest.Question {
         case .http(let url, let port, let path): "http \(url ?? "\(port.map { ":\($0)" } ?? "")\(path)")"
         case .zookeeper(let questions): "zookeeper \(questions.map(\.rawValue).joined(separator: ", "))"
         case .kafka(let questions): "kafka \(questions.map(\.rawValue).joined(separator: ", "))"
-        case .tls(let question): "tls \(question.place)"
-        case .prometheus(let question): "prometheus \(question.query)"
-        case .dns(let question): "dns \(question.name) \(question.type.rawValue)"
-        case .jmx(let question): "jmx \(question.place)"
-        case .kubernetes(let question): "kubernetes \(question.place)"
+        case .generic(let call): ([call.descriptor.name, call.subject] + call.choices).joined(separator: " ")
         case .ssh(let words): "ssh \(words.joined(separator: " "))"
         }
+    }
+}
+
+extension ProbeCall<String> {
+    /// The values of the arguments that select one of a few options, such as the type of a DNS record.
+    fileprivate var choices: [String] {
+        self.descriptor.arguments.compactMap { if case .choice = $0.type { self[$0.name] } else { nil } }
     }
 }

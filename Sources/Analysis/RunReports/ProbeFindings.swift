@@ -16,11 +16,18 @@ struct ProbeFindings {
     private static let textLimit = 60
 
     /// The fields that say most, in the order in which they are told; long texts and latencies are in the journal.
-    private static let told = [
-        "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status", "value",
-        "text",
-        "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
-    ]
+    private static let told =
+        Self.headlineFields + [
+            "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status",
+            "value",
+            "text",
+            "under_replicated", "offline", "lag_seconds", "ready_pods", "days_left", "addresses",
+        ]
+
+    /// The descriptors' headline fields, each name once.
+    private static let headlineFields = ProbeDescriptor.all.flatMap(\.headlineFields).reduce(into: [String]()) {
+        if !$0.contains($1) { $0.append($1) }
+    }
 
     init(_ reports: [ProbeReport]) {
         var groups: [(finding: String, targets: [NodeName])] = []

@@ -32,12 +32,8 @@ package struct ProbeRequest: Hashable, Sendable {
         case http(url: String?, port: String?, path: String)
         case zookeeper([ZooKeeperProbeSpec])
         case kafka([KafkaProbeSpec])
-        case tls(TLSProbeSpec<String>)
-        case prometheus(PrometheusProbeSpec<String>)
-        case dns(DNSProbeSpec<String>)
-        case jmx(JMXProbeSpec<String>)
-        case kubernetes(KubernetesProbeSpec<String>)
         case ssh([String])
+        case generic(ProbeCall<String>)
     }
 
     package var question: Question

@@ -10,15 +10,16 @@ import RunVocabulary
 ///
 /// What the host's own files say (`/etc/hosts`) is not asked, and no search domain is appended: the name is whole.
 extension LiveProbeRunner {
-    func askDNS(_ asked: DNSProbeSpec<String>, _ timeout: Milliseconds) async -> [String: Fact] {
+    func askDNS(_ asked: ProbeCall<String>, _ timeout: Milliseconds) async -> [String: Fact] {
         let question: DNSQuery
         do throws(DNSQuery.Malformed) {
-            question = try DNSQuery(name: asked.name, type: asked.type, id: .random(in: 0...UInt16.max))
+            let type = DNSAddressType(rawValue: asked[required: "type"]) ?? .four
+            question = try DNSQuery(name: asked.name, type: type, id: .random(in: 0...UInt16.max))
         } catch {
             return ["problem": .string(error.message)]
         }
         let servers: [HostAndPort]
-        if let server = asked.server {
+        if let server = asked["server"] {
             guard let known = HostAndPort(server) ?? HostAndPort("\(server):53") ?? HostAndPort(host: server, port: 53)
             else {
                 return ["problem": .string("'\(server)' is not a valid name server address")]
@@ -36,7 +37,7 @@ extension LiveProbeRunner {
     /// The first server that knows is believed; each of those that are left gets its share of the time that is left.
     private func ask(
         _ question: DNSQuery,
-        named asked: DNSProbeSpec<String>,
+        named asked: ProbeCall<String>,
         of servers: [HostAndPort],
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
@@ -78,9 +79,9 @@ extension LiveProbeRunner {
         return facts
     }
 
-    private static func problem(_ answer: DNSQuery.Answer, _ asked: DNSProbeSpec<String>) -> String {
+    private static func problem(_ answer: DNSQuery.Answer, _ asked: ProbeCall<String>) -> String {
         if answer.code == 3 { return "the name '\(asked.name)' does not exist" }
-        return answer.addresses.isEmpty ? "'\(asked.name)' has no address of type \(asked.type.rawValue)" : ""
+        return answer.addresses.isEmpty ? "'\(asked.name)' has no address of type \(asked[required: "type"])" : ""
     }
 
     private static func word(for code: UInt8) -> String {
@@ -92,6 +93,10 @@ extension LiveProbeRunner {
         default: "code \(code)"
         }
     }
+}
+
+extension ProbeCall<String> {
+    fileprivate var name: String { self[required: "name"] }
 }
 
 /// The servers that a system asks: `nameserver` in `/etc/resolv.conf`.

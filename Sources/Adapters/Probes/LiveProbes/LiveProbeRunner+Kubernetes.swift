@@ -12,7 +12,7 @@ extension LiveProbeRunner {
     private static let podsBodyLimit = 16 << 20
 
     func askKubernetes(
-        _ asked: KubernetesProbeSpec<String>,
+        _ asked: ProbeCall<String>,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
@@ -21,7 +21,7 @@ extension LiveProbeRunner {
                 "problem": .string("the address of the Kubernetes API is not configured; add kubernetes: { url: … }")
             ]
         }
-        for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesProbeSpec<String>.isName(name) {
+        for name in [asked.namespace, asked.pod].compactMap({ $0 }) where !KubernetesName.isValid(name) {
             return ["problem": .string("'\(name)' is not a valid Kubernetes name")]
         }
         var used: [Secret<String>] = []
@@ -35,7 +35,7 @@ extension LiveProbeRunner {
             return ["problem": .string(error.message)]
         }
         let pods = "\(base)/api/v1/namespaces/\(asked.namespace)/pods"
-        let url = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(Self.escaped(asked.selector ?? ""))"
+        let url = asked.pod.map { "\(pods)/\($0)" } ?? "\(pods)?labelSelector=\(Self.escaped(asked["selector"] ?? ""))"
         var request = HTTPRequest(url: url, headers: [HTTPHeader("Accept", "application/json")])
         request.responseLimit = Self.podsBodyLimit
         request.trustedAuthorities = access.authorities
@@ -99,7 +99,7 @@ struct KubernetesAnswer {
 
     let facts: [String: Fact]
 
-    init(_ asked: KubernetesProbeSpec<String>, _ status: Int, _ json: JSON) {
+    init(_ asked: ProbeCall<String>, _ status: Int, _ json: JSON) {
         switch json["kind"]?.stringValue {
         case "Status": self.facts = Self.refusal(asked, status, json)
         case "Pod":
@@ -116,7 +116,7 @@ struct KubernetesAnswer {
     }
 
     /// That there is no such pod is an answer; all other refusals say nothing of it.
-    private static func refusal(_ asked: KubernetesProbeSpec<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
+    private static func refusal(_ asked: ProbeCall<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
         let details = json["details"]
         if status == 404, json["reason"]?.stringValue == "NotFound", let name = asked.pod,
             details?["kind"]?.stringValue == "pods", details?["name"]?.stringValue == name
@@ -131,7 +131,7 @@ struct KubernetesAnswer {
         return ["problem": .string(MetricText.cut("\(reason): \(json["message"]?.stringValue ?? "no reason given")"))]
     }
 
-    private static func list(_ asked: KubernetesProbeSpec<String>, _ json: JSON) -> [String: Fact] {
+    private static func list(_ asked: ProbeCall<String>, _ json: JSON) -> [String: Fact] {
         guard asked.pod == nil, let items = json["items"]?.arrayValue else {
             return ["problem": .string("the response is not the requested list of pods")]
         }
@@ -218,4 +218,9 @@ private struct Pod {
     var hasEnded: Bool {
         self.phase == "Succeeded" || self.phase == "Failed"
     }
+}
+
+extension ProbeCall<String> {
+    fileprivate var namespace: String { self[required: "namespace"] }
+    fileprivate var pod: String? { self["pod"] }
 }

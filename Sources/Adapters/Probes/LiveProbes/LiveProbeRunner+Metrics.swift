@@ -8,25 +8,25 @@ import RunVocabulary
 /// Numbers of Prometheus, and of Java through Jolokia: both answer over HTTP in JSON.
 extension LiveProbeRunner {
     func askPrometheus(
-        _ asked: PrometheusProbeSpec<String>,
+        _ asked: ProbeCall<String>,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
-        guard let base = Self.base(of: asked.url) else {
+        guard let base = Self.base(of: asked[required: "url"]) else {
             return ["problem": Self.invalidBase]
         }
-        let url = "\(base)/api/v1/query?query=\(Self.escaped(asked.query))&timeout=\(timeout.count)ms"
+        let url = "\(base)/api/v1/query?query=\(Self.escaped(asked[required: "query"]))&timeout=\(timeout.count)ms"
         return await self.askForJSON(HTTPRequest(url: url), in: inventory, timeout, PrometheusAnswer.facts)
     }
 
     func askJMX(
-        _ asked: JMXProbeSpec<String>,
+        _ asked: ProbeCall<String>,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds
     ) async -> [String: Fact] {
         let url: String
-        if let whole = asked.url {
+        if let whole = asked.address {
             guard let base = Self.base(of: whole) else {
                 return ["problem": Self.invalidBase]
             }
@@ -39,10 +39,10 @@ extension LiveProbeRunner {
             url = "http://\(WebURL.bracketed(node.host)):\(port)/jolokia/"
         }
         let members = [
-            JSONMember("type", "read"), JSONMember("mbean", .string(asked.mbean)),
-            JSONMember("attribute", .string(asked.attribute)),
+            JSONMember("type", "read"), JSONMember("mbean", .string(asked[required: "mbean"])),
+            JSONMember("attribute", .string(asked[required: "attribute"])),
         ]
-        let body = JSON.object(members + (asked.path.map { [JSONMember("path", .string($0))] } ?? []))
+        let body = JSON.object(members + (asked["path"].map { [JSONMember("path", .string($0))] } ?? []))
         let request = HTTPRequest(
             method: "POST",
             url: url,

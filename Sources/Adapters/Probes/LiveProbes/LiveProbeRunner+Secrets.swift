@@ -74,11 +74,7 @@ extension ProbeRequest.Question {
         case .tcp, .zookeeper, .kafka: self
         case .http(let url, let port, let path): .http(url: url.map(transform), port: port, path: transform(path))
         case .ssh(let words): .ssh(words.map(transform))
-        case .tls(let asked): .tls(asked.mapTexts(transform) ?? asked)
-        case .prometheus(let asked): .prometheus(asked.mapTexts(transform) ?? asked)
-        case .dns(let asked): .dns(asked.mapTexts(transform) ?? asked)
-        case .jmx(let asked): .jmx(asked.mapTexts(transform) ?? asked)
-        case .kubernetes(let asked): .kubernetes(asked.mapTexts(transform) ?? asked)
+        case .generic(let call): .generic(call.mapTexts { transform($0) } ?? call)
         }
     }
 }

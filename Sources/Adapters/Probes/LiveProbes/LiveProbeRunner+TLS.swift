@@ -9,7 +9,7 @@ import SystemIO
 /// Handshakes, and what certificates say.
 extension LiveProbeRunner {
     func askTLS(
-        _ asked: TLSProbeSpec<String>,
+        _ asked: ProbeCall<String>,
         of node: Node?,
         in inventory: Inventory,
         _ timeout: Milliseconds
@@ -31,11 +31,11 @@ extension LiveProbeRunner {
             }
             place = known
         }
-        let endpoint = inventory.endpoint(for: "https://\(WebURL.bracketed(asked.name ?? place.host)):\(place.port)")
+        let endpoint = inventory.endpoint(for: "https://\(WebURL.bracketed(asked["name"] ?? place.host)):\(place.port)")
         let handshake = TLSHandshake(
             address: place.host,
             port: place.port,
-            name: asked.name,
+            name: asked["name"],
             timeout: timeout.duration,
             trustedAuthorities: endpoint?.authorities ?? self.trustedAuthorities
         )

@@ -116,9 +116,8 @@ extension ProbeRequest.Question {
             case .zookeeper: "client"
             case .kafka(let ask): node.kafkaPortName(asking: ask)
             case .http(let url, let port, _): url == nil ? port : nil
-            case .tls(let question): question.address == nil ? question.port : nil
-            case .jmx(let question): question.url == nil ? question.port : nil
-            case .prometheus, .dns, .ssh, .kubernetes: nil
+            case .generic(let call): call.nodePort
+            case .ssh: nil
             }
         return name.flatMap { node.port(named: $0) }.flatMap { UInt16(exactly: $0) }
     }

@@ -118,11 +118,7 @@ package struct LiveProbeRunner: ProbeRunner {
             await self.askZooKeeper(questions, of: node, in: inventory, timeout)
         case (.http(let url, let port, let path), let node):
             await self.askHTTP(url: url, port: port, path: path, of: node, in: inventory, timeout)
-        case (.tls(let question), let node): await self.askTLS(question, of: node, in: inventory, timeout)
-        case (.prometheus(let question), _): await self.askPrometheus(question, in: inventory, timeout)
-        case (.dns(let question), _): await self.askDNS(question, timeout)
-        case (.jmx(let question), let node): await self.askJMX(question, of: node, in: inventory, timeout)
-        case (.kubernetes(let question), _): await self.askKubernetes(question, in: inventory, timeout)
+        case (.generic(let call), let node): await self.send(call, to: node, in: inventory, timeout)
         case (.ssh(let words), let node?): await self.askSSH(words, of: node, timeout)
         case (.kafka, _), (_, nil): ["problem": .string("the probe needs a target")]
         }

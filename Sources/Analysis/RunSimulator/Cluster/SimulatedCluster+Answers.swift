@@ -17,19 +17,19 @@ extension SimulatedCluster {
         }
     }
 
-    /// The process of the node that an HTTP probe connects to; `nil` for other probes and other servers.
-    private func httpServer(asked question: ProbeRequest.Question, about target: NodeName?) -> SimulatedProcess? {
-        guard case .http = question else {
+    /// The process of the node that a probe connects to; `nil` for other probes and other servers.
+    private func server(asked question: ProbeRequest.Question, about target: NodeName?) -> SimulatedProcess? {
+        guard question.followsProcess else {
             return nil
         }
         let candidates = target.map { self.inventory[$0].map { [$0] } ?? [] } ?? self.inventory.nodes
-        return candidates.first { question.isHTTP(to: $0) }.flatMap { self.place(of: $0.name) }.map(self.process)
+        return candidates.first { question.isServed(by: $0) }.flatMap { self.place(of: $0.name) }.map(self.process)
     }
 
     /// The facts of a probe that only the scenario can answer.
     package func scriptedFacts(of node: NodeName?, asking question: ProbeRequest.Question) -> [String: Fact] {
         let given = self.answer(of: node, to: question)
-        let server = self.httpServer(asked: question, about: node)
+        let server = self.server(asked: question, about: node)
         if let server, server.isCut || server.isFrozen {
             return SimulatedProcess.silence
         }
@@ -57,11 +57,8 @@ extension Scenario.Answer.Question {
         case (.ssh(let words), .ssh(let command)): Self.isBeginning(words, of: command)
         case (.http(let place), .http(let url, _, let path)): Self.isPlace(place, of: url ?? path)
         case (.kafka, .kafka): true
-        case (.tls(let place), .tls(let question)): place == question.place
-        case (.prometheus(let query), .prometheus(let question)): query == question.query
-        case (.dns(let name), .dns(let question)): name == question.name
-        case (.jmx(let place), .jmx(let question)): place == question.place
-        case (.kubernetes(let place), .kubernetes(let question)): place == question.place
+        case (.generic(let descriptor, let subject), .generic(let call)):
+            descriptor == call.descriptor && subject == call.subject
         default: false
         }
     }

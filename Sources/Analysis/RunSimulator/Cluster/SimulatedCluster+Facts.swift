@@ -18,8 +18,7 @@ extension SimulatedCluster {
         let isStill =
             switch question {
             case .tcp, .ssh: process.isCut
-            case .zookeeper, .kafka, .http, .tls, .prometheus, .dns, .jmx, .kubernetes:
-                process.isCut || process.isFrozen
+            case .zookeeper, .kafka, .http, .generic: process.isCut || process.isFrozen
             }
         if case .kafka(let asked) = question, self.stalls(at: place, asked) {
             return true
@@ -44,7 +43,7 @@ extension SimulatedCluster {
         case (.zookeeper(let ask), .member(let index)): return self.zookeeperFacts(index, ask)
         case (.kafka(let ask), _): return self.kafkaFacts(at: place, ask) ?? process.foreignFacts
         case (.zookeeper, .broker), (.zookeeper, .host): return process.foreignFacts
-        case (.http, _), (.ssh, _), (.tls, _), (.prometheus, _), (.dns, _), (.jmx, _), (.kubernetes, _):
+        case (.http, _), (.ssh, _), (.generic, _):
             return self.isSilent(node, to: question)
                 ? SimulatedProcess.silence : self.scriptedFacts(of: node, asking: question)
         }
@@ -144,7 +143,7 @@ extension ProbeSpecification {
         case .tcp(let port): .tcp(port: port)
         case .zookeeper(let ask): .zookeeper(ask)
         case .kafka(let ask): .kafka(ask)
-        case .http, .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes:
+        case .http, .ssh, .generic:
             preconditionFailure("a scenario's nodes have no \(self.method) monitor")
         }
     }

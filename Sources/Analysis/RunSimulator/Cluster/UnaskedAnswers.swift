@@ -33,12 +33,8 @@ extension Scenario.Answer.Question {
         case (.http(let place), .http(let question)):
             (question.url ?? question.path).map { Self.mayBePlace(place, of: $0) } ?? (place == "/")
         case (.kafka, .kafka): true
-        case (.tls(let place), .tls(let question)): question.known.map { $0.place == place } ?? true
-        case (.prometheus(let query), .prometheus(let question)): Self.mayBe(query, question.query)
-        case (.dns(let name), .dns(let question)): Self.mayBe(name, question.name)
-        case (.jmx(let place), .jmx(let question)): question.known.map { $0.place == place } ?? true
-        case (.kubernetes(let place), .kubernetes(let question)):
-            question.known.map { $0.place == place } ?? true
+        case (.generic(let descriptor, let subject), .generic(let call)):
+            descriptor == call.descriptor && (call.knownSubject ?? subject) == subject
         default: false
         }
     }
@@ -55,25 +51,16 @@ extension Scenario.Answer.Question {
         }
         return place.hasSuffix(end) || end.hasSuffix(place)
     }
+}
 
-    private static func mayBe(_ text: String, _ template: Template) -> Bool {
-        template.cel.soleLiteral.map { $0 == text } ?? true
+extension ProbeCall<Template> {
+    /// The subject, unless it depends on an expression.
+    fileprivate var knownSubject: String? {
+        if case .argument(let name) = self.descriptor.samples.subject {
+            return self.texts[name]?.cel.soleLiteral ?? self.literals[name]
+        }
+        return self.mapTexts { $0.cel.soleLiteral }?.subject
     }
-}
-
-extension TLSProbeSpec<Template> {
-    /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: TLSProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
-}
-
-extension JMXProbeSpec<Template> {
-    /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: JMXProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
-}
-
-extension KubernetesProbeSpec<Template> {
-    /// With its texts, if they are the same whatever the expressions in them give.
-    fileprivate var known: KubernetesProbeSpec<String>? { self.mapTexts { $0.cel.soleLiteral } }
 }
 
 extension PlanAction {
@@ -100,11 +87,7 @@ extension ProbeSpecification {
             }
         case .http(let question): "http: \((question.url ?? question.path)?.text ?? "/")"
         case .kafka: "kafka"
-        case .tls(let question): question.mapTexts { $0.text }.map { "tls: \($0.place)" }
-        case .prometheus(let question): "prometheus: \(question.query.text)"
-        case .dns(let question): "dns: \(question.name.text)"
-        case .jmx(let question): question.mapTexts { $0.text }.map { "jmx: \($0.place)" }
-        case .kubernetes(let question): question.mapTexts { $0.text }.map { "kubernetes: \($0.place)" }
+        case .generic(let call): call.mapTexts { $0.text }.map { "\($0.descriptor.name): \($0.subject)" }
         case .tcp, .zookeeper: nil
         }
     }

@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import KeyTables
+import RunPlan
 import RunVocabulary
 
 /// The keys of a scenario's `commands` and `answers`.
@@ -46,9 +48,7 @@ extension KeyTable {
     )
 
     /// One table for each kind of probe; its first key names the kind.
-    static let answers: [KeyTable] = [
-        sshAnswer, httpAnswer, kafkaAnswer, tlsAnswer, prometheusAnswer, dnsAnswer, jmxAnswer, kubernetesAnswer,
-    ]
+    static let answers: [KeyTable] = [sshAnswer, httpAnswer, kafkaAnswer] + ProbeDescriptor.generic.map(answer(to:))
 
     /// The keys of an answer whose kind is not known yet.
     static let anyAnswer = KeyTable("any_answer", including: [.answerScope], answers.map { $0.keys[0] })
@@ -101,31 +101,22 @@ extension KeyTable {
         .map { (name: String) in Key(name, .count, "The value of result.\(name).") }
     )
 
-    private static let tlsAnswer = answer(
-        "tls",
-        ValueType(.text, ["type": ["string", "integer"]], label: "text"),
-        "The address with its port, or the port of the targets.",
-        [
-            Key("trusted", .bool, default: true, "Whether the certificate is trusted."),
-            Key(
-                "days_left",
-                .int(-365_000...365_000),
-                default: 90,
-                "The days from the start of the scenario until the certificate expires."
-            ),
-            Key("names", .oneOrMore(.nonEmptyString), "The names in the certificate."),
-        ]
-    )
-
-    private static let prometheusAnswer = answer(
-        "prometheus",
-        .nonEmptyString,
-        "The query.",
-        [
-            Key("value", .number, "The value of a single series."),
-            Key("values", .list(.table(.sample)), "Several series."),
-        ]
-    )
+    private static func answer(to descriptor: ProbeDescriptor) -> KeyTable {
+        let subject =
+            switch descriptor.samples.subject {
+            case .argument(let name): "the probe's '\(name)'"
+            case .composed(let summary, _): summary
+            }
+        // With several samples, a field's default depends on the other fields.
+        let defaults = descriptor.samples.results.count == 1 ? descriptor.samples.results[0] : [:]
+        return self.answer(
+            descriptor.name,
+            descriptor.portArgument == nil
+                ? .nonEmptyString : ValueType(.text, ["type": ["string", "integer"]], label: "text"),
+            "Selects the probes by \(subject).",
+            descriptor.fields.filter(\.isScriptable).map { $0.key(default: defaults[$0.name]) }
+        )
+    }
 
     static let sample = KeyTable(
         "sample",
@@ -134,34 +125,29 @@ extension KeyTable {
             Key("value", .number, required: true, "The value of the series."),
         ]
     )
+}
 
-    private static let dnsAnswer = answer(
-        "dns",
-        .nonEmptyString,
-        "The name.",
-        [Key("addresses", .oneOrMore(.nonEmptyString), "Its addresses. Defaults to none.")]
-    )
-
-    private static let jmxAnswer = answer(
-        "jmx",
-        .nonEmptyString,
-        "The object name, a space and the attribute: java.lang:type=Memory HeapMemoryUsage/used.",
-        [Key("value", .number, "A numeric value."), Key("text", .string, "A value that is not a number.")]
-    )
-
-    private static let kubernetesAnswer = answer(
-        "kubernetes",
-        .nonEmptyString,
-        "The namespace with a pod (kafka/kafka-0) or with a selector (kafka app=kafka).",
-        [
-            Key("pods", .int(0...10_000), default: 1, "The number of pods."),
-            Key("ready_pods", .int(0...10_000), "The number of ready pods. Defaults to all."),
-            Key("not_ready", .oneOrMore(.nonEmptyString), "The names of the pods that are not ready."),
-            Key("phase", .string, default: "Running", "The phase of the pods."),
-            Key("reason", .string, "The reason why pods are not ready."),
-            Key("restarts", .count, default: 0, "The number of container restarts."),
-        ]
-    )
+extension ProbeField {
+    fileprivate func key(default fact: Fact?) -> Key {
+        let type: ValueType =
+            switch self.type {
+            case .bool: .bool
+            case .int: .int(Int(self.range.lowerBound)...Int(self.range.upperBound))
+            case .double: .number
+            case .duration: .simulatedTime
+            case .list(.string): .oneOrMore(.nonEmptyString)
+            case .list: .list(.table(.sample))
+            default: self.words.isEmpty ? .string : .word(self.words)
+            }
+        let value: JSON =
+            switch fact {
+            case .bool(let flag): .bool(flag)
+            case .int(let number): .int(number)
+            case .string(let text) where !text.isEmpty: .string(text)
+            default: .null
+            }
+        return Key(self.name, type, default: value, self.summary)
+    }
 }
 
 extension ValueType {

@@ -26,9 +26,8 @@ extension ProbeRequest.Question {
             switch self {
             case .tcp(let port): port
             case .http(_, let port, _): port
-            case .tls(let question): question.port
-            case .jmx(let question): question.port
-            case .zookeeper, .kafka, .prometheus, .dns, .kubernetes, .ssh: nil
+            case .generic(let call): call.port
+            case .zookeeper, .kafka, .ssh: nil
             }
         guard let port, node.port(named: port) == nil else {
             return nil
@@ -36,9 +35,17 @@ extension ProbeRequest.Question {
         return ["problem": .string("\(node.name) has no port '\(port)'")]
     }
 
-    /// Whether this is an HTTP request to the node itself, which refuses it while its process is down.
-    package func isHTTP(to node: Node) -> Bool {
-        if case .http = self { self.asks(node) } else { false }
+    /// Whether the server is a node's own process, which refuses connections while it is down.
+    package var followsProcess: Bool {
+        switch self {
+        case .http: true
+        case .generic(let call): call.descriptor.samples.followsProcess
+        case .tcp, .zookeeper, .kafka, .ssh: false
+        }
+    }
+
+    package func isServed(by node: Node) -> Bool {
+        self.followsProcess && self.asks(node)
     }
 
     package static let refusedFacts: [String: Fact] = [

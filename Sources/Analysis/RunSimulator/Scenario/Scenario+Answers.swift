@@ -17,16 +17,8 @@ extension Scenario {
             case http(String)
             /// Of a broker that answers: instead of what follows from its replicas.
             case kafka
-            /// The address with its port, or the port of the targets.
-            case tls(String)
-            /// The query.
-            case prometheus(String)
-            /// The name that is asked for.
-            case dns(String)
-            /// The object, a blank, and the attribute with what of it.
-            case jmx(String)
-            /// The namespace with the pod, `kafka/kafka-0`, or with the labels, `kafka app=kafka`.
-            case kubernetes(String)
+            /// Any other kind, with the text that ``ProbeSamples/subject`` describes.
+            case generic(ProbeDescriptor, subject: String)
         }
 
         package var question: Question
@@ -66,11 +58,7 @@ extension Scenario.Answer.Question {
         case .ssh(let words): "ssh: \(words.count == 1 ? words[0] : "[\(words.joined(separator: ", "))]")"
         case .http(let place): "http: \(place)"
         case .kafka: "kafka"
-        case .tls(let place): "tls: \(place)"
-        case .prometheus(let query): "prometheus: \(query)"
-        case .dns(let name): "dns: \(name)"
-        case .jmx(let place): "jmx: \(place)"
-        case .kubernetes(let place): "kubernetes: \(place)"
+        case .generic(let descriptor, let subject): "\(descriptor.name): \(subject)"
         }
     }
 

@@ -40,8 +40,11 @@ extension ScenarioReader {
         let isSilent = fields.flag("silent")
         var facts: [String: Fact] = [:]
         var question = Scenario.Answer.Question.kafka
-        switch kind {
-        case "ssh":
+        switch (kind, ProbeDescriptor.generic(named: kind)) {
+        case (_, let descriptor?):
+            question = .generic(descriptor, subject: fields.text(of: value, kind) ?? "")
+            facts = self.result(of: descriptor, fields)
+        case ("ssh", _):
             question = .ssh(fields.texts(of: value, kind).map(\.text))
             if value.sequence?.isEmpty == true {
                 self.mistakes.report(.scenarioShape("'ssh'", needed: "the first words of a command", found: value))
@@ -49,26 +52,11 @@ extension ScenarioReader {
             facts["exit_status"] = fields.int("exit_status").map { .int($0) }
             facts["stdout"] = .string(fields.text("stdout") ?? "")
             facts["stderr"] = .string(fields.text("stderr") ?? "")
-        case "http":
+        case ("http", _):
             question = .http(fields.text(of: value, kind) ?? "")
             facts["status"] = fields.int("status").map { .int($0) }
             facts["body"] = .string(fields.text("body") ?? "")
-        case "kafka": facts = self.kafkaFacts(value)
-        case "tls":
-            question = .tls(fields.text(of: value, kind) ?? "")
-            facts = self.certificateFacts(fields)
-        case "prometheus":
-            question = .prometheus(fields.text(of: value, kind) ?? "")
-            facts = self.queryFacts(fields)
-        case "dns":
-            question = .dns(fields.text(of: value, kind) ?? "")
-            facts["addresses"] = .strings(fields.texts("addresses")?.map(\.text) ?? [])
-        case "jmx":
-            question = .jmx(fields.text(of: value, kind) ?? "")
-            facts = self.attributeFacts(fields)
-        default:
-            question = .kubernetes(fields.text(of: value, kind) ?? "")
-            facts = self.podFacts(fields)
+        default: facts = self.kafkaFacts(value)
         }
         // Nobody is not everybody, and what could not be read has been reported.
         if targets?.isEmpty == true, !self.mistakes.diagnostics.hasErrors {

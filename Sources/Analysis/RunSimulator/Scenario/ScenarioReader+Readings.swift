@@ -1,36 +1,42 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import CELExpressions
 import KeyTables
 import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What certificates, queries and attributes are in a scenario.
+/// The results that a scenario's answers give to generic probes.
 extension ScenarioReader {
-    private static let dayLength: Int64 = 86_400_000
-
-    /// The days are counted from the beginning of the scenario.
-    func certificateFacts(_ fields: ScenarioFields) -> [String: Fact] {
-        let days = fields.int("days_left") ?? 0
-        return [
-            "trusted": .bool(fields.flag("trusted")),
-            "days_left": .int(days),
-            "not_after": .moment(Instant(milliseconds: days * Self.dayLength)),
-            "names": .strings(fields.texts("names")?.map(\.text) ?? []),
-        ]
+    /// Reads the fields that the answer sets, and takes the others from the descriptor's samples.
+    func result(of descriptor: ProbeDescriptor, _ fields: ScenarioFields) -> [String: Fact] {
+        var given: [String: Fact] = [:]
+        for field in descriptor.fields where field.isScriptable {
+            given[field.name] = self.fact(field, fields)
+        }
+        return descriptor.samples.result(with: given)
     }
 
-    /// A query without a value gives no series.
-    func queryFacts(_ fields: ScenarioFields) -> [String: Fact] {
-        var samples = fields.elements("values").compactMap(self.sample)
-        if let value = fields.number("value", self.mistakes) {
-            samples.append(Fact.Sample(labels: [:], value: value))
+    private func fact(_ field: ProbeField, _ fields: ScenarioFields) -> Fact? {
+        let name = field.name
+        switch field.type {
+        case .bool: return fields.bool(name).map { .bool($0) }
+        case .int: return fields.int(name).map { .int($0) }
+        case .double: return fields.number(name, self.mistakes).map { .double($0) }
+        case .duration: return fields.duration(name).map { .span($0) }
+        case .list(.string): return fields.texts(name).map { .strings($0.map(\.text)) }
+        case .list: return .samples(fields.elements(name).compactMap(self.sample))
+        default:
+            guard let node = fields.take(name), let text = fields.text(of: node, name) else {
+                return nil
+            }
+            if !field.words.isEmpty, !field.words.contains(text) {
+                self.mistakes.report(.scenarioUnknownWord(text, for: name, at: node.span, known: field.words))
+            }
+            return .string(text)
         }
-        var facts: [String: Fact] = ["values": .samples(samples)]
-        facts["value"] = samples.count == 1 ? .double(samples[0].value) : nil
-        return facts
     }
 
     private func sample(_ node: YAMLNode) -> Fact.Sample? {
@@ -46,32 +52,6 @@ extension ScenarioReader {
             return nil
         }
         return Fact.Sample(labels: labels, value: value)
-    }
-
-    /// Without pods nobody can say whether they are ready.
-    func podFacts(_ fields: ScenarioFields) -> [String: Fact] {
-        let pods = fields.int("pods") ?? 0
-        let ready = min(pods, fields.int("ready_pods") ?? pods)
-        let phase = fields.text("phase") ?? fields.table.defaultValue(of: "phase")
-        var facts: [String: Fact] = [
-            "pods": .int(pods), "ready_pods": .int(ready),
-            "not_ready": .strings(fields.texts("not_ready")?.map(\.text) ?? []),
-            "reason": .string(fields.text("reason") ?? ""),
-            "restarts": .int(fields.int("restarts") ?? 0),
-        ]
-        facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
-        facts["phase"] = pods > 0 ? .string(phase) : nil
-        return facts
-    }
-
-    /// A number is known as a text, too; a text is no number.
-    func attributeFacts(_ fields: ScenarioFields) -> [String: Fact] {
-        let text = fields.text("text")
-        let value = fields.number("value", self.mistakes)
-        var facts: [String: Fact] = [:]
-        facts["value"] = value.map { .double($0) }
-        facts["text"] = (text ?? value.map { "\($0)" }).map { .string($0) }
-        return facts
     }
 }
 

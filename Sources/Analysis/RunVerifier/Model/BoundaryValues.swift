@@ -34,6 +34,8 @@ struct BoundaryValues: Sendable {
     private var comparisons: [Term] = []
     private var named: [String: Term] = [:]
     private var fields: Set<String> = []
+    /// The fields in `has(…)`.
+    private var testedFields: Set<String> = []
 
     init(_ binding: RunBinding) {
         self.name(binding.parameters, binding.plan.settings)
@@ -50,6 +52,11 @@ struct BoundaryValues: Sendable {
 
     func reads(anyOf fields: Set<String>) -> Bool {
         !self.fields.isDisjoint(with: fields)
+    }
+
+    /// Whether the plan reads the field or tests that it is present.
+    func dependsOn(_ field: String) -> Bool {
+        self.fields.contains(field) || self.testedFields.contains(field)
     }
 
     /// Each comparison, and each call of a function, in which one of the fields has a part.
@@ -146,7 +153,10 @@ struct BoundaryValues: Sendable {
             return macro.name == .sortBy ? target : body ?? target
         case .bind(let binding):
             return self.term(binding.body, locals.merging([binding.name: self.term(binding.value, locals)]) { $1 })
-        case .list, .map, .optionalElement, .conditional, .not, .all, .any, .has, .path, .invalid:
+        case .has(let selection):
+            self.testedFields.insert(selection.field)
+            return Term(joining: [self.term(selection.operand, locals)])
+        case .list, .map, .optionalElement, .conditional, .not, .all, .any, .path, .invalid:
             return Term(joining: node.children.map { self.term($0, locals) })
         }
     }

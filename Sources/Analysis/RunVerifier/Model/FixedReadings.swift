@@ -22,7 +22,7 @@ struct FixedReadings {
         "addresses", "ready", "pods", "ready_pods", "not_ready", "phase", "reason", "restarts",
     ]
     private static let constants = ResultTypes.fieldNames.subtracting(Self.varied).subtracting(Self.partitionCounts)
-        .subtracting(Self.flags)
+        .subtracting(Self.flags).subtracting(OracleReadings.variedFields)
     private static let partitionCounts: Set<String> = [
         "under_replicated", "offline", "at_min_isr", "under_min_isr", "lagging_replicas", "need_all_replicas",
     ]
@@ -30,9 +30,9 @@ struct FixedReadings {
     private static let flags: Set<String> = ["reassigning", "offline_replicas"]
 
     /// Those that are tried around the numbers that they are compared with.
-    private static let numbers: Set<String> = [
+    private static let numbers = OracleReadings.variedNumbers.union([
         "lag_seconds", "lag_messages", "exit_status", "status", "days_left", "value", "pods", "ready_pods", "restarts",
-    ]
+    ])
 
     /// Of the largest cluster of brokers, which has one for each of them.
     private let partitions: Int

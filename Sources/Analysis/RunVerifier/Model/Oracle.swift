@@ -83,7 +83,7 @@ struct Oracle: Sendable {
     func hasText(_ question: ProbeRequest.Question) -> Bool {
         switch question {
         case .ssh, .http: !self.asksAboutDisk(question)
-        case .tcp, .zookeeper, .kafka, .tls, .prometheus, .dns, .jmx, .kubernetes: false
+        case .tcp, .zookeeper, .kafka, .generic: false
         }
     }
 
@@ -118,11 +118,7 @@ struct Oracle: Sendable {
         // Without a URL the target's own process accepts or refuses the connection.
         case .http(let url, _, _): self.webStatuses.count + (self.triesRefusal && url != nil ? 2 : 1)
         case .kafka(let ask): ask.contains(.lag) ? self.lags.count : 1
-        case .tls: self.readings.certificates.count + 1
-        case .prometheus: self.readings.queries.count + 1
-        case .dns: self.readings.names.count + 1
-        case .jmx: self.readings.attributes.count + 1
-        case .kubernetes: self.readings.pods.count + 1
+        case .generic(let call): self.readings[call.descriptor].count + 1
         case .tcp, .zookeeper: 1
         }
     }
@@ -150,11 +146,7 @@ struct Oracle: Sendable {
             // Behind in time and behind in records are one lag.
             let lag = Fact.int(self.lags[option])
             return ask.contains(.lag) ? ["lag_seconds": lag, "lag_messages": lag] : [:]
-        case .tls: return self.readings.certificates.facts(option)
-        case .prometheus: return self.readings.queries.facts(option)
-        case .dns: return self.readings.names.facts(option)
-        case .jmx: return self.readings.attributes.facts(option)
-        case .kubernetes: return self.readings.pods.facts(option)
+        case .generic(let call): return self.readings[call.descriptor].facts(option)
         case .tcp, .zookeeper: return [:]
         }
     }
@@ -165,11 +157,7 @@ struct Oracle: Sendable {
         case .http where option > self.webStatuses.count: "connection refused"
         case .http: option < self.webStatuses.count ? "status \(self.webStatuses[option])" : "no answer"
         case .kafka(let ask): ask.contains(.lag) ? "a lag of \(self.lags[option])" : ""
-        case .tls: self.readings.certificates.text(option)
-        case .prometheus: self.readings.queries.text(option)
-        case .dns: self.readings.names.text(option)
-        case .jmx: self.readings.attributes.text(option)
-        case .kubernetes: self.readings.pods.text(option)
+        case .generic(let call): self.readings[call.descriptor].text(option)
         case .tcp, .zookeeper: ""
         }
     }

@@ -7,10 +7,12 @@ import RunVocabulary
 /// What certificates, metrics, names, attributes and pods may be found to be: every answer that a condition of the plan can tell apart, and at
 /// the end of each list silence.
 struct OracleReadings: Sendable {
-    struct Answers: Sendable {
-        private let answers: [(text: String, facts: [String: Fact])]
+    typealias Answer = (text: String, facts: [String: Fact])
 
-        init(_ answers: [(text: String, facts: [String: Fact])]) {
+    struct Answers: Sendable {
+        private let answers: [Answer]
+
+        init(_ answers: [Answer]) {
             let heard: [String: Fact] = ["answered": .bool(true), "problem": .string("")]
             self.answers = answers.map { ($0.text, heard.merging($0.facts) { $1 }) }
         }
@@ -32,33 +34,55 @@ struct OracleReadings: Sendable {
     /// No list is longer; what is decided by a longer one shows as untried.
     private static let sizeLimit: Int64 = 1_001
 
-    let certificates: Answers
-    let queries: Answers
-    let names: Answers
-    let attributes: Answers
-    let pods: Answers
+    /// The kinds whose results have fields that depend on each other, so that their samples alone cannot be varied.
+    private static let special: [ProbeDescriptor: @Sendable (BoundaryValues) -> [Answer]] = [
+        .tls: Self.certificates, .prometheus: Self.queries, .dns: Self.names, .jmx: Self.attributes,
+        .kubernetes: Self.pods,
+    ]
+
+    /// The kinds whose answers are their samples.
+    static let sampled = ProbeDescriptor.generic.filter { Self.special[$0] == nil }
+
+    private var answers: [ProbeDescriptor: Answers] = [:]
 
     init(_ comparands: BoundaryValues) {
+        for descriptor in ProbeDescriptor.generic {
+            let answers = Self.special[descriptor]?(comparands) ?? Self.samples(of: descriptor, comparands)
+            self.answers[descriptor] = Answers(answers)
+        }
+    }
+
+    subscript(descriptor: ProbeDescriptor) -> Answers {
+        self.answers[descriptor] ?? Answers([])
+    }
+
+    private static func certificates(_ comparands: BoundaryValues) -> [Answer] {
         let days = BoundaryValues.Term(numbers: Set(Self.sides(of: "days_left", comparands))).wholeNumbers
-        self.certificates = Answers(
-            (comparands.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
-                days.map {
-                    (
-                        "\(isTrusted ? "" : "not trusted, ")\($0) days left",
-                        Self.certificate(days: $0, isTrusted: isTrusted)
-                    )
-                }
+        return (comparands.reads(anyOf: ["trusted"]) ? [true, false] : [true]).flatMap { isTrusted in
+            days.map {
+                (
+                    "\(isTrusted ? "" : "not trusted, ")\($0) days left",
+                    Self.certificate(days: $0, isTrusted: isTrusted)
+                )
             }
-        )
-        let values = Self.sides(of: "value", comparands)
-        self.queries = Answers(Self.series(of: values, comparands).map(Self.query))
-        self.names = Answers(Self.addresses(comparands).map { ("\($0.count) addresses", ["addresses": .strings($0)]) })
+        }
+    }
+
+    private static func queries(_ comparands: BoundaryValues) -> [Answer] {
+        self.series(of: self.sides(of: "value", comparands), comparands).map(Self.query)
+    }
+
+    private static func names(_ comparands: BoundaryValues) -> [Answer] {
+        self.addresses(comparands).map { ("\($0.count) addresses", ["addresses": .strings($0)]) }
+    }
+
+    private static func attributes(_ comparands: BoundaryValues) -> [Answer] {
         let texts = comparands.everything(about: "text")?.words ?? []
-        self.attributes = Answers(
-            values.map { ("\($0)", ["value": .double($0), "text": .string("\($0)")]) }
-                + (texts + (texts.isEmpty ? [] : [Self.stranger(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
-        )
-        self.pods = Answers(Self.pods(comparands))
+        let numbers: [Answer] = self.sides(of: "value", comparands).map {
+            ("\($0)", ProbeDescriptor.jmx.samples.result(with: ["value": .double($0)]))
+        }
+        return numbers
+            + (texts + (texts.isEmpty ? [] : [Self.stranger(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
     }
 
     /// How long a list may be: empty, of one, and what its size is compared with.
@@ -77,9 +101,9 @@ struct OracleReadings: Sendable {
         return [[]] + alike + pairs.filter { !alike.contains($0) }
     }
 
-    private static func query(_ series: [Double]) -> (text: String, facts: [String: Fact]) {
-        var facts: [String: Fact] = ["values": .samples(series.map { Fact.Sample(labels: [:], value: $0) })]
-        facts["value"] = series.count == 1 ? .double(series[0]) : nil
+    private static func query(_ series: [Double]) -> Answer {
+        let samples = series.map { Fact.Sample(labels: [:], value: $0) }
+        let facts = ProbeDescriptor.prometheus.samples.result(with: ["values": .samples(samples)])
         let numbers = Set(series).sorted().map { "\($0)" }.joined(separator: " and ")
         return (
             series.count == 1 ? numbers : series.isEmpty ? "no series" : "\(series.count) series of \(numbers)", facts
@@ -96,7 +120,7 @@ struct OracleReadings: Sendable {
     }
 
     /// Each number of pods that are there and that are ready, with each number of restarts and each word that a condition tells apart.
-    private static func pods(_ comparands: BoundaryValues) -> [(text: String, facts: [String: Fact])] {
+    private static func pods(_ comparands: BoundaryValues) -> [Answer] {
         func numbers(_ compared: BoundaryValues.Term?) -> [Int64] {
             self.wholeCuts(around: compared).filter { $0 >= 0 }
         }
@@ -130,28 +154,25 @@ struct OracleReadings: Sendable {
         restarts: Int64,
         phase: String,
         reason: String
-    ) -> (text: String, facts: [String: Fact]) {
-        var facts: [String: Fact] = [
+    ) -> Answer {
+        let facts = ProbeDescriptor.kubernetes.samples.result(with: [
             "pods": .int(pods), "ready_pods": .int(ready), "restarts": .int(restarts), "reason": .string(reason),
-            "not_ready": .strings((ready..<pods).prefix(Self.nameLimit).map { "pod-\($0)" }),
-        ]
-        facts["ready"] = pods > 0 ? .bool(ready == pods) : nil
-        facts["phase"] = pods > 0 ? .string(phase) : nil
+            "phase": .string(phase), "not_ready": .strings((ready..<pods).prefix(Self.nameLimit).map { "pod-\($0)" }),
+        ])
         let words = [phase == "Running" ? "" : phase, reason].filter { !$0.isEmpty }.map { ", '\($0)'" }.joined()
         return ("\(ready) of \(pods) pods ready\(restarts > 0 ? ", \(restarts) restarts" : "")\(words)", facts)
     }
 
     private static func certificate(days: Int64, isTrusted: Bool) -> [String: Fact] {
-        [
-            "trusted": .bool(isTrusted), "days_left": .int(days),
-            "not_after": .moment(Instant(milliseconds: days * 86_400_000)), "names": .strings([]),
-            "subject": .string(""), "issuer": .string(""), "protocol": .string("TLSv1.3"),
-        ]
+        ProbeDescriptor.tls.samples.result(with: [
+            "trusted": .bool(isTrusted), "days_left": .int(days), "subject": .string(""), "issuer": .string(""),
+            "protocol": .string("TLSv1.3"),
+        ])
     }
 
     /// As few numbers as tell apart what a field is compared with, for each target multiplies them: one on each side of every threshold, and that
     /// itself where one comparison alone does not decide to which side it belongs.
-    private static func sides(of field: String, _ comparands: BoundaryValues) -> [Double] {
+    static func sides(of field: String, _ comparands: BoundaryValues) -> [Double] {
         let comparisons = comparands.comparisons(of: [field])
         let thresholds = comparisons.flatMap(\.numbers).sorted()
         guard let least = thresholds.first, let most = thresholds.last else {

@@ -42,8 +42,7 @@ extension ClusterModel {
                 "stdout": .string(""), "stderr": .string(""), "problem": .string(""),
             ]
         // Programs of a site have no physics: the explorer tries every answer.
-        case (.http, _), (.ssh, _), (.tls, _), (.prometheus, _), (.dns, _), (.jmx, _), (.kubernetes, _):
-            return Self.silence
+        case (.http, _), (.ssh, _), (.generic, _): return Self.silence
         }
     }
 

@@ -134,7 +134,7 @@ struct SimulatedReplay {
             return ProbeReport(target: node, facts: facts)
         }
         switch order.question {
-        case .ssh, .http, .tls, .prometheus, .dns, .jmx, .kubernetes: return said
+        case .ssh, .http, .generic: return said
         case .tcp, .zookeeper, .kafka:
             // Consumers and reassignments have physics in neither world.
             let facts = self.world.facts(of: node, asking: order.question)

@@ -222,7 +222,7 @@ struct TraceReplay {
             let words = (targets.isEmpty ? ["the result"] : targets.map(\.text)).map { name in
                 defer { rest /= options }
                 if let index = rules.index(of: NodeName(name)), !world[index].isCut, world[index].phase != .up,
-                    order.question.isHTTP(to: rules.inventory.nodes[index])
+                    order.question.isServed(by: rules.inventory.nodes[index])
                 {
                     return "\(name): connection refused"
                 }

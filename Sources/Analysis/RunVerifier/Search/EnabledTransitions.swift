@@ -3,6 +3,7 @@
 
 import RunCore
 import RunPlan
+import RunSimulator
 import RunVocabulary
 
 /// What the search needs to know of a desk, without opening it: everything that can come next, short of what the world decides.
@@ -201,7 +202,8 @@ struct EnabledTransitions: Sendable {
                 case .zookeeper, .kafka: NodeState.visibleBits
                 case .tcp, .http: NodeState.processBits
                 case .ssh where setting.oracle.asksAboutDisk(order.question): NodeState.cutBit | NodeState.diskFullBit
-                case .ssh, .tls, .prometheus, .dns, .jmx, .kubernetes: NodeState.cutBit
+                case .generic where order.question.followsProcess: NodeState.processBits
+                case .ssh, .generic: NodeState.cutBit
                 }
             let mayLie = options == 1 || asksCluster
             self.questions.append(

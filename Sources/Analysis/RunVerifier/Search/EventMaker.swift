@@ -111,13 +111,13 @@ struct EventMaker: Sendable {
             return ProbeReport(target: name, facts: facts)
         }
         let node = self.seen(index, position, lie, world)
-        if !node.isCut, node.phase != .up, question.isHTTP(to: self.rules.inventory.nodes[index]) {
+        if !node.isCut, node.phase != .up, question.isServed(by: self.rules.inventory.nodes[index]) {
             return ProbeReport(target: name, facts: ProbeRequest.Question.refusedFacts)
         }
         var facts = self.facts(of: index, asking: question, node, world)
         if let said, !node.isCut {
             switch question {
-            case .ssh, .http, .tls, .prometheus, .dns, .jmx, .kubernetes: facts = said
+            case .ssh, .http, .generic: facts = said
             case .tcp, .zookeeper, .kafka:
                 if facts["serving"] == .bool(true) {
                     facts.merge(said.filter { $0.key != "reassigning" || facts[$0.key] != nil }) { $1 }
@@ -178,7 +178,7 @@ struct EventMaker: Sendable {
             look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaProbeSpec.allCases) << 44)
             // A broker tells of the others, too.
             look.world.nodes = world.nodes & SIMD16(repeating: NodeState.visibleBits)
-        case .tcp, .http, .tls, .prometheus, .dns, .jmx, .kubernetes, .ssh:
+        case .tcp, .http, .ssh, .generic:
             return self.rules.facts(of: index, asking: question, node, world)
         }
         return self.answer(to: look) { $0.facts(of: index, asking: question, node, world) }

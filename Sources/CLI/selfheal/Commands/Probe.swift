@@ -13,18 +13,22 @@ import SelfhealConfiguration
 
 /// Looks at one thing as a runbook would, and shows the result that expressions see.
 struct ProbeCommand: AsyncParsableCommand {
-    enum Kind: String, ExpressibleByArgument, CaseIterable {
-        case zookeeper
-        case kafka
-        case tcp
-        case http
-        case tls
-        case prometheus
-        case kubernetes
-        case dns
-        case jmx
-        case ssh
-        case monitors
+    /// A kind of probe, or `monitors`.
+    struct Kind: ExpressibleByArgument {
+        static let allValueStrings = ProbeDescriptor.all.map(\.name) + ["monitors"]
+
+        let rawValue: String
+
+        init?(argument: String) {
+            guard Self.allValueStrings.contains(argument) else {
+                return nil
+            }
+            self.rawValue = argument
+        }
+
+        var isMonitors: Bool { self.rawValue == "monitors" }
+        var generic: ProbeDescriptor? { ProbeDescriptor.generic(named: self.rawValue) }
+        var needsTargets: Bool { self.generic.map { $0.portArgument != nil } ?? true }
     }
 
     static let configuration = CommandConfiguration(
@@ -46,7 +50,7 @@ struct ProbeCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The kind of probe: \(Kind.allCases.map(\.rawValue).joined(separator: ", ")).")
+    @Argument(help: "The kind of probe: \(Kind.allValueStrings.joined(separator: ", ")).")
     var kind: Kind
 
     @Argument(
@@ -57,7 +61,7 @@ struct ProbeCommand: AsyncParsableCommand {
 
     @OptionGroup var configuration: ConfigurationOption
 
-    @Option(help: "tcp, http, tls and jmx: a port's name in the configuration, such as client, or its number.")
+    @Option(help: "A port's name in the configuration, such as client, or its number.")
     var port: String?
 
     @Option(help: "http: the path.")
@@ -104,6 +108,12 @@ struct ProbeCommand: AsyncParsableCommand {
     @Option(help: "jmx: the path within a composite value.")
     var inner: String?
 
+    @Option(
+        name: .customLong("arg"),
+        help: ArgumentHelp("Another argument of the probe, with its name in runbooks.", valueName: "name=value")
+    )
+    var arguments: [String] = []
+
     @Option(help: "ssh: a read-only shell command.")
     var command: String?
 
@@ -119,11 +129,14 @@ struct ProbeCommand: AsyncParsableCommand {
     var format = OutputFormat.text
 
     func validate() throws {
-        if self.targets.isEmpty, ![.prometheus, .kubernetes, .dns].contains(self.kind) {
+        if self.targets.isEmpty, self.kind.needsTargets {
             throw ValidationError("name a node of the configuration, or role:NAME")
         }
         try self.timeout.validate(atMost: .minutes(10))
-        if self.kind != .monitors {
+        if self.kind.generic == nil, !self.arguments.isEmpty {
+            throw ValidationError("'\(self.kind.rawValue)' does not take --arg")
+        }
+        if !self.kind.isMonitors {
             _ = try self.question()
         }
     }
@@ -132,7 +145,7 @@ struct ProbeCommand: AsyncParsableCommand {
         let configuration = try self.configuration.loadForReading()
         let inventory = configuration.inventory
         let nodes = try self.nodes(in: inventory)
-        let question = try self.kind == .monitors ? nil : self.question()
+        let question = try self.kind.isMonitors ? nil : self.question()
         let prober: SocketProber
         let client: SSHClient
         do {
@@ -165,7 +178,7 @@ struct ProbeCommand: AsyncParsableCommand {
         await client.shutDown()
         await prober.shutdown()
         self.show(reports)
-        let word = self.kind == .monitors ? "serving" : "answered"
+        let word = self.kind.isMonitors ? "serving" : "answered"
         if !reports.allSatisfy({ $0.facts[word] == .bool(true) }) {
             throw ExitCode.answerIsNo
         }
@@ -193,59 +206,68 @@ struct ProbeCommand: AsyncParsableCommand {
     }
 
     private func question() throws -> ProbeRequest.Question {
-        switch self.kind {
-        case .zookeeper:
+        if let descriptor = self.kind.generic {
+            return .generic(try self.call(of: descriptor))
+        }
+        switch self.kind.rawValue {
+        case "zookeeper":
             return .zookeeper(try self.questions(orElse: .srvr))
-        case .kafka:
+        case "kafka":
             return .kafka(try self.questions(orElse: .metadata))
-        case .tcp:
+        case "tcp":
             guard let port = self.port else {
                 throw ValidationError("'tcp' needs --port: a name such as client, or a number")
             }
             return .tcp(port: port)
-        case .http:
+        case "http":
             guard let port = self.port else {
                 throw ValidationError("'http' needs --port: a name such as admin, or a number")
             }
             return .http(url: nil, port: port, path: self.path)
-        case .tls:
-            return .tls(TLSProbeSpec(address: nil, port: try self.given(self.port, "port"), name: self.name))
-        case .prometheus:
-            return .prometheus(
-                PrometheusProbeSpec(url: try self.given(self.url, "url"), query: try self.given(self.query, "query"))
-            )
-        case .kubernetes:
-            guard (self.pod == nil) != (self.selector == nil) else {
-                throw ValidationError("'kubernetes' needs either --pod or --selector")
-            }
-            let namespace = try self.given(self.namespace, "namespace")
-            return .kubernetes(KubernetesProbeSpec(namespace: namespace, pod: self.pod, selector: self.selector))
-        case .dns:
-            return .dns(DNSProbeSpec(name: try self.given(self.name, "name"), type: self.type, server: self.server))
-        case .jmx:
-            return .jmx(
-                JMXProbeSpec(
-                    url: nil,
-                    port: try self.given(self.port, "port"),
-                    mbean: try self.given(self.mbean, "mbean"),
-                    attribute: try self.given(self.attribute, "attribute"),
-                    path: self.inner
-                )
-            )
-        case .ssh:
+        case "ssh":
             guard let command = self.command, !command.isEmpty else {
                 throw ValidationError("'ssh' needs --command, as in --command uptime")
             }
             return .ssh(command.hasPrefix("#!") ? [command] : ["sh", "-c", command])
-        case .monitors: throw ValidationError("'monitors' runs the monitors from the configuration")
+        default: throw ValidationError("'monitors' runs the monitors from the configuration")
         }
     }
 
-    private func given(_ value: String?, _ option: String) throws -> String {
-        guard let value, !value.isEmpty else {
-            throw ValidationError("'\(self.kind.rawValue)' needs --\(option)")
+    private func call(of descriptor: ProbeDescriptor) throws -> ProbeCall<String> {
+        var values = [
+            "port": self.port, "url": self.url, "query": self.query, "namespace": self.namespace, "pod": self.pod,
+            "selector": self.selector, "name": self.name, "type": self.type.rawValue, "server": self.server,
+            "mbean": self.mbean, "attribute": self.attribute, "path": self.inner,
+        ]
+        // The command probes nodes, so it takes no address in their place.
+        let arguments = descriptor.arguments.filter { $0 != descriptor.addressArgument }
+        for pair in self.arguments {
+            guard let argument = arguments.first(where: { pair.hasPrefix("\($0.name)=") }) else {
+                let names = arguments.map(\.name).joined(separator: ", ")
+                throw ValidationError("--arg takes NAME=VALUE, and the names of '\(descriptor)' are \(names)")
+            }
+            values[argument.name] = String(pair.dropFirst(argument.name.count + 1))
         }
-        return value
+        let call = ProbeCall(descriptor, values.filter { name, _ in arguments.contains { $0.name == name } })
+        if descriptor == .kubernetes, (call["pod"] == nil) == (call["selector"] == nil) {
+            throw ValidationError("'kubernetes' needs either --pod or --selector")
+        }
+        for argument in arguments {
+            let option = values.keys.contains(argument.name) ? "--\(argument.name)" : "--arg \(argument.name)=VALUE"
+            switch (argument.type, call[argument.name]) {
+            case (_, let value) where (argument.isRequired || argument.type == .port) && (value ?? "").isEmpty:
+                throw ValidationError("'\(descriptor)' needs \(option)")
+            case (.choice(let choices), let value?) where !choices.contains(value):
+                throw ValidationError("'\(argument.name)' must be one of \(choices.joined(separator: ", "))")
+            case (.secret, let value?) where SecretSource(reference: value) == nil:
+                throw ValidationError(
+                    "'\(argument.name)' must refer to a secret: write --arg '\(argument.name)=${NAME}' for an "
+                        + "environment variable, or --arg '\(argument.name)=${file:/path}'"
+                )
+            default: break
+            }
+        }
+        return call
     }
 
     private func questions<Question: RawRepresentable & CaseIterable>(

@@ -61,58 +61,8 @@ extension ProbeRequest {
         timeout: Milliseconds,
         _ context: RunContext
     ) {
-        let question: Question
-        switch specification {
-        case .tcp(let port): question = .tcp(port: port)
-        case .zookeeper(let ask): question = .zookeeper(ask)
-        case .kafka(let ask): question = .kafka(ask)
-        case .tls(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0, isAddress: true) }) else {
-                return nil
-            }
-            question = .tls(known)
-        case .prometheus(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0) }) else {
-                return nil
-            }
-            question = .prometheus(known)
-        case .dns(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0, isAddress: true) }) else {
-                return nil
-            }
-            question = .dns(known)
-        case .jmx(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0) }) else {
-                return nil
-            }
-            question = .jmx(known)
-        case .kubernetes(let asked):
-            guard let known = asked.mapTexts({ context.exactText(of: $0) }) else {
-                return nil
-            }
-            question = .kubernetes(known)
-        case .http(let http):
-            var url: String?
-            if let template = http.url {
-                guard let text = context.exactText(of: template) else {
-                    return nil
-                }
-                url = text
-            }
-            var path = "/"
-            if let template = http.path {
-                guard let text = context.exactText(of: template) else {
-                    return nil
-                }
-                path = text
-            }
-            question = .http(url: url, port: http.port, path: path)
-        case .ssh(let command, _):
-            let words = command.compactMap { context.exactText(of: $0) }
-            guard words.count == command.count else {
-                return nil
-            }
-            question = .ssh(words)
+        guard let question = specification.question(resolving: { context.exactText(of: $0, isAddress: $1) }) else {
+            return nil
         }
         self.init(question: question, targets: targets, timeout: timeout)
         self.become = specification.become
@@ -120,9 +70,28 @@ extension ProbeRequest {
 }
 
 extension ProbeSpecification {
+    /// The probe with its templates resolved; `nil` if one of them cannot be.
+    func question(resolving text: (Template, _ isAddress: Bool) -> String?) -> ProbeRequest.Question? {
+        switch self {
+        case .tcp(let port): return .tcp(port: port)
+        case .zookeeper(let ask): return .zookeeper(ask)
+        case .kafka(let ask): return .kafka(ask)
+        case .generic(let call): return call.resolveTexts(text).map { .generic($0) }
+        case .http(let http):
+            let (url, path) = (http.url.map { text($0, false) }, http.path.map { text($0, false) } ?? "/")
+            guard let path, url != .some(nil) else {
+                return nil
+            }
+            return .http(url: url ?? nil, port: http.port, path: path)
+        case .ssh(let command, _):
+            let words = command.compactMap { text($0, false) }
+            return words.count == command.count ? .ssh(words) : nil
+        }
+    }
+
     /// One record for each target, in the order of the targets; a target without a report is unknown throughout.
     func results(from reports: [ProbeReport], for targets: [NodeName], _ context: RunContext) -> [CELValue] {
-        let type = ResultTypes.result(of: self)
+        let type = self.descriptor.resultType
         guard !targets.isEmpty else {
             let facts = reports.first?.facts ?? ["problem": .string("no report came")]
             return [NodeValue.result(type, target: nil, .facts(facts), in: context)]

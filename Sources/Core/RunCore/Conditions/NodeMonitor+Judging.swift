@@ -12,30 +12,10 @@ extension NodeMonitor {
 
     /// What is asked about this node; nothing when a text of it cannot be told from what the inventory has.
     package func question(about node: Node) -> ProbeRequest.Question? {
-        let text = { (template: Template) in Self.text(of: template, about: node) }
-        let address = { (template: Template) in Self.text(of: template, about: node, isAddress: true) }
-        switch self.probe {
-        case .tcp(let port): return .tcp(port: port)
-        case .zookeeper(let ask): return .zookeeper(ask)
-        case .kafka(let ask): return .kafka(ask)
-        case .tls(let asked): return asked.mapTexts(address).map { .tls($0) }
-        case .prometheus(let asked): return asked.mapTexts(text).map { .prometheus($0) }
-        case .dns(let asked): return asked.mapTexts(address).map { .dns($0) }
-        case .jmx(let asked): return asked.mapTexts(text).map { .jmx($0) }
-        case .kubernetes(let asked): return asked.mapTexts(text).map { .kubernetes($0) }
-        case .http(let asked):
-            let (url, path) = (asked.url.map(text), asked.path.map(text) ?? "/")
-            guard let path, url != .some(nil) else {
-                return nil
-            }
-            return .http(url: url ?? nil, port: asked.port, path: path)
-        case .ssh(let command, _):
-            let words = command.compactMap(text)
-            return words.count == command.count ? .ssh(words) : nil
-        }
+        self.probe.question { Self.text(of: $0, about: node, isAddress: $1) }
     }
 
-    private static func text(of template: Template, about node: Node, isAddress: Bool = false) -> String? {
+    private static func text(of template: Template, about node: Node, isAddress: Bool) -> String? {
         var text = ""
         for part in template.cel.parts {
             switch part {
@@ -85,7 +65,8 @@ extension NodeMonitor {
         } else if self.healthy != nil {
             self.weigh(&facts, about: node)
         } else {
-            facts["serving"] = own ?? Self.serving(by: self.probe, &facts)
+            let serving = own ?? self.probe.descriptor.health?.evaluate(&facts)
+            facts["serving"] = serving
         }
         switch facts["serving"] {
         case .bool(true): facts["health"] = .string("up")
@@ -100,7 +81,7 @@ extension NodeMonitor {
             return
         }
         let target = NodeValue.unobserved(node)
-        let type = ResultTypes.result(of: self.probe)
+        let type = self.probe.descriptor.resultType
         let result = NodeValue.result(type, of: node.name, target, .facts(facts))
         let variables = ["result": result, "target": target]
         switch Self.evaluate(healthy.cel, variables) {
@@ -138,62 +119,6 @@ extension NodeMonitor {
             }
         }
         return values.isEmpty ? "" : " (\(values.joined(separator: ", ")))"
-    }
-
-    /// The HTTP statuses that refuse the probe's credentials or protocol version, which a healthy server does too.
-    private static let statusesAboutTheRequest: Set<Int64> = [401, 403, 407, 426, 505]
-
-    /// What an answer says by itself, where the configuration says nothing of it.
-    private static func serving(by probe: ProbeSpecification, _ facts: inout [String: Fact]) -> Fact? {
-        switch probe {
-        case .tcp: return facts["open"]
-        case .http:
-            guard case .int(let status) = facts["status"] else {
-                return nil
-            }
-            guard !self.statusesAboutTheRequest.contains(status) else {
-                facts["problem"] = .string(
-                    "the server refused the probe with status \(status), so its health is unknown; "
-                        + "check 'endpoints' in the configuration, or decide with 'healthy'"
-                )
-                return nil
-            }
-            if !(200...399).contains(status) {
-                facts["problem"] = .string("it responded with status \(status)")
-            }
-            return .bool((200...399).contains(status))
-        // Who speaks TLS lives; whether its certificate is good is for `healthy:` to say.
-        case .tls: return facts["answered"]
-        case .dns:
-            guard case .strings(let addresses) = facts["addresses"] else {
-                return nil
-            }
-            return .bool(!addresses.isEmpty)
-        case .ssh:
-            guard case .int(let status) = facts["exit_status"] else {
-                return nil
-            }
-            if status != 0 {
-                facts["problem"] = .string("the command ended with status \(status)")
-            }
-            return .bool(status == 0)
-        case .kubernetes: return Self.readiness(&facts)
-        // What these answer says nothing by itself; the checker asks for `healthy:`.
-        case .jmx, .prometheus, .zookeeper, .kafka: return nil
-        }
-    }
-
-    /// Whether the pods are ready; why they are not is a reason, and no trouble with asking.
-    private static func readiness(_ facts: inout [String: Fact]) -> Fact? {
-        guard case .bool(let isReady) = facts["ready"] else {
-            return nil
-        }
-        if !isReady, facts["problem"].isNone {
-            let names = if case .strings(let names) = facts["not_ready"] { names.joined(separator: ", ") } else { "" }
-            let reason = if case .string(let reason) = facts["reason"], !reason.isEmpty { ": \(reason)" } else { "" }
-            facts["problem"] = .string("not ready: \(names)\(reason)")
-        }
-        return .bool(isReady)
     }
 
     // MARK: Several
@@ -238,10 +163,13 @@ extension ProbeRequest.Question {
     package func asks(_ node: Node) -> Bool {
         switch self {
         case .tcp, .zookeeper, .kafka, .ssh: true
-        case .prometheus, .dns, .kubernetes: false
         case .http(let url, _, _): url.map { WebURL($0)?.hasHost(node.host) == true } ?? true
-        case .jmx(let question): question.url.map { WebURL($0)?.hasHost(node.host) == true } ?? true
-        case .tls(let question): question.address.map { HostAndPort($0)?.host == node.host } ?? true
+        case .generic(let call):
+            switch (call.address, call.descriptor.addressArgument?.type) {
+            case (let url?, .url): WebURL(url)?.hasHost(node.host) == true
+            case (let address?, _): HostAndPort(address)?.host == node.host
+            case (nil, _): call.needsTargets
+            }
         }
     }
 }

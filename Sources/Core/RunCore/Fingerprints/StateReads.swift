@@ -239,11 +239,7 @@ extension ProbeSpecification {
         switch self {
         case .tcp, .zookeeper, .kafka: []
         case .http(let question): [question.url, question.path].compactMap { $0 }
-        case .tls(let question): question.texts
-        case .prometheus(let question): question.texts
-        case .dns(let question): question.texts
-        case .jmx(let question): question.texts
-        case .kubernetes(let question): question.texts
+        case .generic(let call): call.orderedTexts
         case .ssh(let command, _): command
         }
     }

@@ -82,7 +82,7 @@ struct InventoryNeeds {
             return names.isEmpty || !isSoleTrigger
                 ? [] : [UnmetNeed(place: condition.place, message: message, help: help)]
         }
-        let types = nodes.flatMap(\.allMonitors).map { ResultTypes.result(of: $0.probe) }
+        let types = nodes.flatMap(\.allMonitors).map(\.probe.descriptor.resultType)
         return ["mode", "zxid", "node_count"].compactMap { field in
             guard condition.cel.root.selects(field), !types.isEmpty, types.allSatisfy({ $0.type(of: field) == nil })
             else {

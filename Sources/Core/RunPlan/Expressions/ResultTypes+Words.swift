@@ -4,25 +4,21 @@
 import CELExpressions
 import RunVocabulary
 
-/// Fields whose texts are a few words, so that a comparison with any other is a slip.
+/// String fields with a fixed set of values, so that a comparison with any other value is a typo.
 extension ResultTypes {
-    package struct Words: Sendable {
-        package let words: [String]
-        /// The types in which the field of this name has them.
-        package let records: Set<String>
-    }
+    static let zookeeperModes = ["leader", "follower", "observer", "standalone", "read-only"]
 
-    /// By the name of the field; an empty text, which is what is not known of some, is no word.
-    package static let words: [String: Words] = [
-        "mode": Words(
-            words: ["leader", "follower", "observer", "standalone", "read-only"],
-            records: [node.name, zookeeper.name]
-        ),
-        "health": Words(words: ["up", "down"], records: [node.name]),
-        "data": Words(words: ["intact", "lost", "damaged"], records: [zookeeper.name]),
-        "outcome": Words(
-            words: Outcome.allCases.map(\.rawValue),
-            records: [requestStep.name, item.name, branch.name, command.name, request.name]
-        ),
-    ]
+    /// The values by the name of the field, and then by the name of the record type.
+    package static let words: [String: [String: [String]]] = {
+        var words = ["mode": [node.name: zookeeperModes], "health": [node.name: ["up", "down"]]]
+        for record in [requestStep, item, branch, command, request] {
+            words["outcome", default: [:]][record.name] = Outcome.allCases.map(\.rawValue)
+        }
+        for descriptor in ProbeDescriptor.all {
+            for field in descriptor.fields where !field.words.isEmpty {
+                words[field.name, default: [:]][descriptor.resultType.name] = field.words
+            }
+        }
+        return words
+    }()
 }

@@ -24,98 +24,8 @@ package enum ResultTypes {
 
     package static let observedFieldNames: [String] = observedFields.map(\.name)
 
-    package static func result(of probe: ProbeSpecification) -> CELRecordType {
-        switch probe {
-        case .tcp: self.tcp
-        case .http: self.http
-        case .zookeeper: self.zookeeper
-        case .kafka: self.kafka
-        case .tls: self.tls
-        case .prometheus: self.prometheus
-        case .dns: self.dns
-        case .jmx: self.jmx
-        case .kubernetes: self.kubernetes
-        case .ssh: self.ssh
-        }
-    }
-
-    package static let tcp = Self.result(
-        "tcp_result",
-        [("open", .bool), ("answered", .bool), ("latency", .duration), ("problem", .string)]
-    )
-
-    package static let http = Self.result(
-        "http_result",
-        [("answered", .bool), ("status", .int), ("body", .string), ("latency", .duration), ("problem", .string)]
-    )
-
-    package static let zookeeper = Self.result(
-        "zookeeper_result",
-        [
-            ("answered", .bool), ("serving", .bool), ("mode", .string), ("zxid", .int), ("epoch", .int),
-            ("data", .string), ("cluster_id", .string), ("node_count", .int), ("synced_followers", .int),
-            ("quorum_size", .int), ("version", .string), ("latency", .duration), ("problem", .string),
-        ]
-    )
-
-    package static let kafka = Self.result(
-        "kafka_result",
-        [
-            ("answered", .bool), ("serving", .bool), ("controller", .bool), ("broker_id", .int),
-            ("cluster_id", .string), ("alive_brokers", .int), ("under_replicated", .int), ("offline", .int),
-            ("at_min_isr", .int), ("under_min_isr", .int), ("reassigning", .int), ("lag_seconds", .int),
-            ("lag_messages", .int), ("lag_group", .string), ("quorum_leader", .int), ("quorum_size", .int),
-            ("synced_voters", .int), ("offline_replicas", .int), ("lagging_replicas", .int),
-            ("need_all_replicas", .int), ("latency", .duration),
-            ("problem", .string),
-        ]
-    )
-
-    package static let tls = Self.result(
-        "tls_result",
-        [
-            ("answered", .bool), ("trusted", .bool), ("not_after", .timestamp), ("days_left", .int),
-            ("names", .list(.string)), ("subject", .string), ("issuer", .string), ("protocol", .string),
-            ("latency", .duration), ("problem", .string),
-        ]
-    )
-
     /// One series of what a query gave.
     package static let sample = Self.record("sample", [("labels", .map(.string, .string)), ("value", .double)])
-
-    package static let prometheus = Self.result(
-        "prometheus_result",
-        [
-            ("answered", .bool), ("value", .double), ("values", .list(.record(sample))), ("latency", .duration),
-            ("problem", .string),
-        ]
-    )
-
-    package static let dns = Self.result(
-        "dns_result",
-        [("answered", .bool), ("addresses", .list(.string)), ("latency", .duration), ("problem", .string)]
-    )
-
-    package static let jmx = Self.result(
-        "jmx_result",
-        [("answered", .bool), ("value", .double), ("text", .string), ("latency", .duration), ("problem", .string)]
-    )
-
-    package static let kubernetes = Self.result(
-        "kubernetes_result",
-        [
-            ("answered", .bool), ("ready", .bool), ("pods", .int), ("ready_pods", .int), ("not_ready", .list(.string)),
-            ("phase", .string), ("reason", .string), ("restarts", .int), ("latency", .duration), ("problem", .string),
-        ]
-    )
-
-    package static let ssh = Self.result(
-        "ssh_result",
-        [
-            ("answered", .bool), ("exit_status", .int), ("stdout", .string), ("stderr", .string),
-            ("latency", .duration), ("problem", .string),
-        ]
-    )
 
     package static let command = Self.result(
         "command_result",
@@ -178,15 +88,14 @@ package enum ResultTypes {
 
     /// The fields of all that tells of the world or of the run.
     package static let fieldNames = Set(
-        [node, tcp, http, zookeeper, kafka, tls, prometheus, dns, jmx, kubernetes, ssh, command, request, run]
-            .flatMap { $0.fields.map(\.name) }
+        ([node, command, request, run] + ProbeDescriptor.all.map(\.resultType)).flatMap { $0.fields.map(\.name) }
     )
 
     package static func record(_ name: String, _ fields: [(String, CELType)]) -> CELRecordType {
         CELRecordType(name, fields: fields.map { CELRecordType.Field($0.0, $0.1) })
     }
 
-    private static func result(_ name: String, _ fields: [(String, CELType)]) -> CELRecordType {
+    static func result(_ name: String, _ fields: [(String, CELType)]) -> CELRecordType {
         self.record(name, [("target", .record(self.node))] + fields)
     }
 }

@@ -51,18 +51,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
 extension ProbeSpecification {
     /// The word for it in metrics and messages.
     package var method: String {
-        switch self {
-        case .tcp: "socket"
-        case .http: "http"
-        case .zookeeper: "zookeeper"
-        case .kafka: "kafka"
-        case .tls: "tls"
-        case .prometheus: "prometheus"
-        case .dns: "dns"
-        case .jmx: "jmx"
-        case .kubernetes: "kubernetes"
-        case .ssh: "ssh"
-        }
+        if case .tcp = self { "socket" } else { self.descriptor.name }
     }
 }
 

@@ -1,35 +1,37 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// Swift names the key of an unlabelled associated value `_0`, and stores contain that key.
-// swift-format-ignore-file: NoLeadingUnderscores
-
-package import RunVocabulary
-
 /// What is looked at.
 ///
 /// Ports are names of the node's ports (`client`, `broker`, `admin`) or numbers as text.
-package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
+package indirect enum ProbeSpecification: Hashable, Sendable {
     case tcp(port: String)
     case http(HTTPProbeSpec)
     case zookeeper(ask: [ZooKeeperProbeSpec])
     case kafka(ask: [KafkaProbeSpec])
-    case tls(TLSProbeSpec<Template>)
-    case prometheus(PrometheusProbeSpec<Template>)
-    case dns(DNSProbeSpec<Template>)
-    case jmx(JMXProbeSpec<Template>)
-    case kubernetes(KubernetesProbeSpec<Template>)
     /// A command that only reads, run over SSH; without `become`, the node's default applies.
     case ssh(command: [Template], become: BecomeChoice? = nil)
+    /// Any other kind, which its descriptor defines.
+    case generic(ProbeCall<Template>)
+
+    package var descriptor: ProbeDescriptor {
+        switch self {
+        case .tcp: .tcp
+        case .http: .http
+        case .zookeeper: .zookeeper
+        case .kafka: .kafka
+        case .ssh: .ssh
+        case .generic(let call): call.descriptor
+        }
+    }
 
     /// The port of each target that it asks by name or number, where it says one.
     package var port: String? {
         switch self {
         case .tcp(let port): port
         case .http(let question): question.port
-        case .tls(let question): question.port
-        case .jmx(let question): question.port
-        case .zookeeper, .kafka, .prometheus, .dns, .kubernetes, .ssh: nil
+        case .generic(let call): call.port
+        case .zookeeper, .kafka, .ssh: nil
         }
     }
 
@@ -37,39 +39,9 @@ package indirect enum ProbeSpecification: Hashable, Sendable, Codable {
     package var needsNoTargets: Bool {
         switch self {
         case .http(let question): question.url != nil
-        case .tls(let question): question.address != nil
-        case .jmx(let question): question.url != nil
-        case .prometheus, .dns, .kubernetes: true
+        case .generic(let call): !call.needsTargets
         case .tcp, .zookeeper, .kafka, .ssh: false
         }
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case tcp = "tcp"
-        case http = "http"
-        case zookeeper = "zookeeper"
-        case kafka = "kafka"
-        case tls = "tls"
-        case prometheus = "prometheus"
-        case dns = "dns"
-        case jmx = "jmx"
-        case kubernetes = "kubernetes"
-        case ssh = "ssh"
-    }
-
-    private enum TcpCodingKeys: String, CodingKey { case port = "port" }
-    private enum HttpCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum ZookeeperCodingKeys: String, CodingKey { case ask = "ask" }
-    private enum KafkaCodingKeys: String, CodingKey { case ask = "ask" }
-    private enum TlsCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum PrometheusCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum DnsCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum JmxCodingKeys: String, CodingKey { case _0 = "_0" }
-    private enum KubernetesCodingKeys: String, CodingKey { case _0 = "_0" }
-
-    private enum SshCodingKeys: String, CodingKey {
-        case command = "command"
-        case become = "become"
     }
 }
 

@@ -7,51 +7,40 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What probes of TLS, Prometheus, JMX and Kubernetes ask, as far as their texts are known when the runbook is checked.
+/// Checks the arguments of generic probes, as far as their values are known when the runbook is compiled.
 extension RunbookCompiler {
-    mutating func tls(
-        _ question: TLSProbeSpec<TemplateSyntax>,
+    mutating func probe(
+        _ call: ProbeCall<TemplateSyntax>,
         at span: SourceSpan,
         _ scope: RegionScope
     ) -> ProbeSpecification? {
-        if question.address == nil, question.port == nil {
-            self.report(.probeWithoutAddress("tls", key: "an 'address'", at: span))
+        let descriptor = call.descriptor
+        if let address = descriptor.addressArgument, call.address == nil, call.port == nil {
+            let key = "\(address.type == .url ? "a" : "an") '\(address.name)'"
+            self.report(.probeWithoutAddress(descriptor.name, key: key, at: span))
         }
-        if let address = question.address, let text = address.cel?.soleLiteral, HostAndPort(text) == nil {
-            self.report(.addressWithoutPort(text, at: address.span))
+        if descriptor == .kubernetes, (call.texts["pod"] == nil) == (call.texts["selector"] == nil) {
+            self.report(.podsNotNamed(areTwice: call.texts["pod"] != nil, at: span))
         }
-        return question.mapTexts { self.template($0, in: scope.types) }.map { .tls($0) }
-    }
-
-    mutating func jmx(
-        _ question: JMXProbeSpec<TemplateSyntax>,
-        at span: SourceSpan,
-        _ scope: RegionScope
-    ) -> ProbeSpecification? {
-        if question.url == nil, question.port == nil {
-            self.report(.probeWithoutAddress("jmx", key: "a 'url'", at: span))
-        }
-        question.url.map { self.checkWebAddress($0) }
-        if let text = question.mbean.cel?.soleLiteral, !Self.isObjectName(text) {
-            self.report(.noObjectName(text, at: question.mbean.span))
-        }
-        return question.mapTexts { self.template($0, in: scope.types) }.map { .jmx($0) }
-    }
-
-    mutating func kubernetes(
-        _ question: KubernetesProbeSpec<TemplateSyntax>,
-        at span: SourceSpan,
-        _ scope: RegionScope
-    ) -> ProbeSpecification? {
-        if (question.pod == nil) == (question.selector == nil) {
-            self.report(.podsNotNamed(areTwice: question.pod != nil, at: span))
-        }
-        for name in [question.namespace, question.pod].compactMap({ $0 }) {
-            if let text = name.cel?.soleLiteral, !KubernetesProbeSpec<String>.isName(text) {
-                self.report(.noKubernetesName(text, at: name.span))
+        for argument in descriptor.arguments {
+            if let template = call.texts[argument.name] {
+                self.check(template, as: argument.type)
             }
         }
-        return question.mapTexts { self.template($0, in: scope.types) }.map { .kubernetes($0) }
+        return call.mapTexts { self.template($0, in: scope.types) }.map { .generic($0) }
+    }
+
+    private mutating func check(_ template: TemplateSyntax, as type: ProbeArgument.ValueType) {
+        switch (type, template.cel?.soleLiteral) {
+        case (.url, _): self.checkWebAddress(template)
+        case (.hostAndPort, let text?) where HostAndPort(text) == nil:
+            self.report(.addressWithoutPort(text, at: template.span))
+        case (.objectName, let text?) where !Self.isObjectName(text):
+            self.report(.noObjectName(text, at: template.span))
+        case (.kubernetesName, let text?) where !KubernetesName.isValid(text):
+            self.report(.noKubernetesName(text, at: template.span))
+        default: break
+        }
     }
 
     mutating func checkWebAddress(_ url: TemplateSyntax) {

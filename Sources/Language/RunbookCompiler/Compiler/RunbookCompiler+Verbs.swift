@@ -122,14 +122,7 @@ extension RunbookCompiler {
         case .kafka(let ask):
             let questions: [KafkaProbeSpec] = self.words(ask)
             return .kafka(ask: questions.isEmpty ? [.metadata] : questions)
-        case .tls(let question, let span): return self.tls(question, at: span, scope)
-        case .prometheus(let question):
-            self.checkWebAddress(question.url)
-            return question.mapTexts { self.template($0, in: scope.types) }.map { .prometheus($0) }
-        case .dns(let question):
-            return question.mapTexts { self.template($0, in: scope.types) }.map { .dns($0) }
-        case .jmx(let question, let span): return self.jmx(question, at: span, scope)
-        case .kubernetes(let question, let span): return self.kubernetes(question, at: span, scope)
+        case .generic(let call, let span): return self.probe(call, at: span, scope)
         case .ssh(let command, let become):
             let words = command.compactMap { self.template($0, in: scope.types) }
             return .ssh(command: words, become: self.become(become, isLocal: false))

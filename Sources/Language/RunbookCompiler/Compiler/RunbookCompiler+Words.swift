@@ -142,12 +142,12 @@ private struct WordComparisons {
             let values = all.first { $0.name.value == selection.field && $0.kind?.value == .choice }?.values
             return values.flatMap { values in values.contains { $0.value == text } ? nil : values.map(\.value) }
         }
-        guard let known = ResultTypes.words[selection.field], !known.words.contains(text),
-            case .record(let record) = self.type(of: selection.operand), known.records.contains(record.name)
+        guard let records = ResultTypes.words[selection.field], !records.values.allSatisfy({ $0.contains(text) }),
+            case .record(let record) = self.type(of: selection.operand), let known = records[record.name]
         else {
             return nil
         }
-        let words = known.words + (self.isCall(selection.operand) ? Self.endsOfCalls : [])
+        let words = known + (self.isCall(selection.operand) ? Self.endsOfCalls : [])
         return words.contains(text) ? nil : words
     }
 

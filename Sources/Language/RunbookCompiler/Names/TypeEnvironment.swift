@@ -331,34 +331,14 @@ enum ExtraNames: Hashable {
 }
 
 /// What a probe finds on one target.
-enum ProbeResult: Hashable, CaseIterable {
-    case tcp
-    case http
-    case zookeeper
-    case kafka
-    case tls
-    case prometheus
-    case dns
-    case jmx
-    case kubernetes
-    case ssh
+struct ProbeResult: Hashable {
+    let descriptor: ProbeDescriptor?
+
     /// The probe itself is wrong and has been reported.
-    case anything
+    static let anything = Self(descriptor: nil)
 
     var type: CELType {
-        switch self {
-        case .tcp: Self.tcpType
-        case .http: Self.httpType
-        case .zookeeper: Self.zookeeperType
-        case .kafka: Self.kafkaType
-        case .tls: Self.tlsType
-        case .prometheus: Self.prometheusType
-        case .dns: Self.dnsType
-        case .jmx: Self.jmxType
-        case .kubernetes: Self.kubernetesType
-        case .ssh: Self.sshType
-        case .anything: .dyn
-        }
+        self.descriptor.map { .record($0.resultType) } ?? .dyn
     }
 
     /// What is left of a step with such a probe; there are as many of these types as there are probes, not as there are steps.
@@ -366,18 +346,10 @@ enum ProbeResult: Hashable, CaseIterable {
         Self.stepTypes[self] ?? ResultTypes.step(results: self.type, items: .dyn)
     }
 
-    private static let tcpType = CELType.record(ResultTypes.tcp)
-    private static let httpType = CELType.record(ResultTypes.http)
-    private static let zookeeperType = CELType.record(ResultTypes.zookeeper)
-    private static let kafkaType = CELType.record(ResultTypes.kafka)
-    private static let tlsType = CELType.record(ResultTypes.tls)
-    private static let prometheusType = CELType.record(ResultTypes.prometheus)
-    private static let dnsType = CELType.record(ResultTypes.dns)
-    private static let jmxType = CELType.record(ResultTypes.jmx)
-    private static let kubernetesType = CELType.record(ResultTypes.kubernetes)
-    private static let sshType = CELType.record(ResultTypes.ssh)
     private static let stepTypes = Dictionary(
-        uniqueKeysWithValues: allCases.map { ($0, ResultTypes.step(results: $0.type, items: .dyn)) }
+        uniqueKeysWithValues: (ProbeDescriptor.all.map { Self(descriptor: $0) } + [.anything]).map {
+            ($0, ResultTypes.step(results: $0.type, items: .dyn))
+        }
     )
 }
 
@@ -411,19 +383,7 @@ extension StepSyntax {
 extension ProbeKindSyntax? {
     /// What one target's result is; anything, when the probe itself is wrong and has been reported.
     var result: ProbeResult {
-        switch self {
-        case .tcp: .tcp
-        case .http: .http
-        case .zookeeper: .zookeeper
-        case .kafka: .kafka
-        case .tls: .tls
-        case .prometheus: .prometheus
-        case .dns: .dns
-        case .jmx: .jmx
-        case .kubernetes: .kubernetes
-        case .ssh: .ssh
-        case nil: .anything
-        }
+        ProbeResult(descriptor: self?.descriptor)
     }
 
     var resultType: CELType { self.result.type }

@@ -10,34 +10,22 @@ extension KeyTable {
     package static let probeKinds = KeyTable("probe_kinds", probes, rules: [.exactlyOne(of: probes.map(\.name))])
 
     /// The kinds, in the order in which messages list them.
-    private static let probes: [Key] = [
-        Key("tcp", .table(.tcpProbe), "Opens a connection to a port. Gives result.open."),
-        Key("http", .table(.httpProbe), "Sends a GET request. Gives result.status and result.body."),
-        Key(
-            "tls",
-            .table(.tlsProbe),
-            "Makes a TLS handshake. Gives result.trusted, result.days_left, result.names and more."
-        ),
-        Key(
-            "zookeeper",
-            .table(.zookeeperProbe),
-            "Queries a ZooKeeper server. Gives result.serving, result.mode, result.data and more."
-        ),
-        Key(
-            "kafka",
-            .table(.kafkaProbe),
-            "Queries a Kafka broker. Gives result.serving, result.under_replicated, result.lag_seconds and more."
-        ),
-        Key("jmx", .table(.jmxProbe), "Reads an MBean attribute through Jolokia. Gives result.value and result.text."),
-        Key("prometheus", .table(.prometheusProbe), "Runs an instant query. Gives result.value and result.values."),
-        Key(
-            "kubernetes",
-            .table(.kubernetesProbe),
-            "Reads the status of pods. Gives result.ready, result.ready_pods, result.reason and more."
-        ),
-        Key("dns", .table(.dnsProbe), "Resolves a name. Gives result.addresses."),
-        Key("ssh", .table(.sshProbe), "Runs a read-only command. Gives result.exit_status and result.stdout."),
-    ]
+    private static let probes: [Key] = ProbeDescriptor.all.map { descriptor in
+        let fields = descriptor.fields.map(\.name).joined(separator: ", ")
+        let table = probe(descriptor)
+        return Key(descriptor.name, .table(table), "\(descriptor.summary) Its result has \(fields).")
+    }
+
+    private static func probe(_ descriptor: ProbeDescriptor) -> KeyTable {
+        switch descriptor {
+        case .tcp: .tcpProbe
+        case .http: .httpProbe
+        case .zookeeper: .zookeeperProbe
+        case .kafka: .kafkaProbe
+        case .ssh: .sshProbe
+        default: KeyTable("\(descriptor.name)_probe", descriptor.arguments.map(\.key), rules: descriptor.rules)
+        }
+    }
 
     private static let targetPort = Key("port", .probePort, "The port of each target, by name or number.")
 
@@ -56,16 +44,6 @@ extension KeyTable {
         rules: [.atLeastOne(["url", "port"])]
     )
 
-    private static let tlsProbe = KeyTable(
-        "tls_probe",
-        [
-            Key("address", .text, "A host and port, as HOST:PORT. A step with it has no targets."),
-            targetPort,
-            Key("name", .text, "The name that the certificate must have. Defaults to the host."),
-        ],
-        rules: [.atLeastOne(["address", "port"])]
-    )
-
     private static let zookeeperProbe = KeyTable(
         "zookeeper_probe",
         [Key("ask", .oneOrList(.word(of: ZooKeeperProbeSpec.self)), "The queries. Defaults to srvr.")]
@@ -74,45 +52,6 @@ extension KeyTable {
     private static let kafkaProbe = KeyTable(
         "kafka_probe",
         [Key("ask", .oneOrList(.word(of: KafkaProbeSpec.self)), "The queries. Defaults to metadata.")]
-    )
-
-    private static let jmxProbe = KeyTable(
-        "jmx_probe",
-        [
-            Key("url", .text, "The agent's URL, such as http://kafka1:8778/jolokia. A step with it has no targets."),
-            targetPort,
-            Key("mbean", .text, required: true, "The object name, such as java.lang:type=Memory."),
-            Key("attribute", .text, required: true, "The attribute, such as HeapMemoryUsage."),
-            Key("path", .text, "The part of a composite value, such as used."),
-        ],
-        rules: [.atLeastOne(["url", "port"])]
-    )
-
-    private static let prometheusProbe = KeyTable(
-        "prometheus_probe",
-        [
-            Key("url", .text, required: true, "The server's URL, such as http://prometheus:9090."),
-            Key("query", .text, required: true, "An instant query in PromQL."),
-        ]
-    )
-
-    private static let kubernetesProbe = KeyTable(
-        "kubernetes_probe",
-        [
-            Key("namespace", .text, required: true, "The namespace of the pods."),
-            Key("pod", .text, "One pod, such as kafka-0."),
-            Key("selector", .text, "A label selector, such as app=kafka."),
-        ],
-        rules: [.exactlyOne(of: ["pod", "selector"])]
-    )
-
-    private static let dnsProbe = KeyTable(
-        "dns_probe",
-        [
-            Key("name", .text, required: true, "The fully qualified name. No search domain is appended."),
-            Key("type", .word(of: DNSAddressType.self), "The record type. Defaults to A."),
-            Key("server", .text, "The address of a name server to use in place of the system's."),
-        ]
     )
 
     private static let sshProbe = KeyTable(
@@ -126,6 +65,29 @@ extension KeyTable {
             ),
         ]
     )
+}
+
+extension ProbeDescriptor {
+    fileprivate var rules: [KeyTable.Rule] {
+        if let address = self.addressArgument, let port = self.portArgument, port.defaultValue == nil {
+            return [.atLeastOne([address.name, port.name])]
+        }
+        return self == .kubernetes ? [.exactlyOne(of: ["pod", "selector"])] : []
+    }
+}
+
+extension ProbeArgument {
+    fileprivate var key: Key {
+        let type: KeyTables.ValueType =
+            switch self.type {
+            case .port: .probePort
+            case .choice(let choices): .word(choices)
+            case .secret: .string(matching: #"^\$\{([A-Za-z0-9_]+|file:/.*)\}$"#, label: "secret reference")
+            case .text, .url, .host, .hostAndPort, .objectName, .kubernetesName: .text
+            }
+        let description = "\(self.summary.prefix(1).uppercased())\(self.summary.dropFirst())."
+        return Key(self.name, type, default: self.defaultValue, required: self.isRequired, description)
+    }
 }
 
 extension ValueType {

@@ -2,6 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import KeyTables
+import RunPlan
 import RunbookSource
 import RunbookYAML
 
@@ -32,6 +33,9 @@ extension RunbookParser {
             return nil
         }
         defer { body.finish() }
+        if let descriptor = ProbeDescriptor.generic(named: pair.key.text) {
+            return self.call(of: descriptor, &body).map { .generic($0, span: pair.key.span) }
+        }
         switch pair.key.text {
         case "tcp":
             return self.port(body.requiredText("port", because: "give a port name or number"), body).map {
@@ -46,11 +50,6 @@ extension RunbookParser {
             )
         case "zookeeper": return .zookeeper(ask: body.texts("ask") ?? [])
         case "kafka": return .kafka(ask: body.texts("ask") ?? [])
-        case "tls": return Self.tls(&body, at: pair.key.span)
-        case "prometheus": return Self.prometheus(&body)
-        case "dns": return Self.dns(&body)
-        case "jmx": return Self.jmx(&body, at: pair.key.span)
-        case "kubernetes": return Self.kubernetes(&body, at: pair.key.span)
         default:
             let become = body.take("become").flatMap { self.become($0, body) }
             guard let words = body.require("command", because: "give a read-only command as a list of words") else {

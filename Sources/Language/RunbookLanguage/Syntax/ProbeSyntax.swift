@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+package import RunPlan
 package import RunVocabulary
 package import RunbookSource
 
@@ -22,10 +23,17 @@ package indirect enum ProbeKindSyntax: Sendable {
     case http(url: TemplateSyntax?, port: Spanned<String>?, path: TemplateSyntax?, span: SourceSpan)
     case zookeeper(ask: [Spanned<String>])
     case kafka(ask: [Spanned<String>])
-    case tls(TLSProbeSpec<TemplateSyntax>, span: SourceSpan)
-    case prometheus(PrometheusProbeSpec<TemplateSyntax>)
-    case dns(DNSProbeSpec<TemplateSyntax>)
-    case jmx(JMXProbeSpec<TemplateSyntax>, span: SourceSpan)
-    case kubernetes(KubernetesProbeSpec<TemplateSyntax>, span: SourceSpan)
     case ssh(command: [TemplateSyntax], become: Spanned<BecomeSyntax>?)
+    case generic(ProbeCall<TemplateSyntax>, span: SourceSpan)
+
+    package var descriptor: ProbeDescriptor {
+        switch self {
+        case .tcp: .tcp
+        case .http: .http
+        case .zookeeper: .zookeeper
+        case .kafka: .kafka
+        case .ssh: .ssh
+        case .generic(let call, _): call.descriptor
+        }
+    }
 }

@@ -57,6 +57,13 @@ struct EnvironmentExpansion {
         "kubernetes": ["token"], "kafka": ["password"], "endpoints": ["password", "token"],
     ]
 
+    /// The secret arguments of each kind of probe, which monitors keep as references too.
+    private static let probeSecrets = Dictionary(
+        uniqueKeysWithValues: ProbeDescriptor.generic.map { descriptor in
+            (descriptor.name, Set(descriptor.arguments.filter { $0.type == .secret }.map(\.name)))
+        }
+    )
+
     /// Expands all that is acted upon.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
         self.expand(root, skipping: UnsupportedKeys.root) { UnsupportedKeys.inside($0) }
@@ -77,6 +84,7 @@ struct EnvironmentExpansion {
         _ node: YAMLNode,
         skipping skipped: Set<String>,
         keeping kept: Set<String> = [],
+        isMonitor: Bool = false,
         within: (_ section: String) -> Set<String> = { _ in [] }
     ) -> YAMLNode {
         var node = node
@@ -84,7 +92,7 @@ struct EnvironmentExpansion {
         case .scalar(let scalar):
             node.kind = .scalar(self.expand(scalar))
         case .sequence(let elements):
-            node.kind = .sequence(elements.map { self.expand($0, skipping: [], keeping: kept) })
+            node.kind = .sequence(elements.map { self.expand($0, skipping: [], keeping: kept, isMonitor: isMonitor) })
         case .mapping(let pairs):
             node.kind = .mapping(
                 pairs.map { pair in
@@ -98,10 +106,12 @@ struct EnvironmentExpansion {
                     }
                     // A header may be named "token" too.
                     let isHeaders = pair.key.text == "headers"
+                    let secrets = (isMonitor ? Self.probeSecrets : Self.keptReferences)[pair.key.text] ?? []
                     let value = self.expand(
                         pair.value,
                         skipping: within(pair.key.text),
-                        keeping: isHeaders ? [] : kept.union(Self.keptReferences[pair.key.text] ?? [])
+                        keeping: isHeaders ? [] : kept.union(secrets),
+                        isMonitor: ["monitor", "monitors", "methods"].contains(pair.key.text)
                     )
                     return YAMLPair(key: pair.key, value: value)
                 }

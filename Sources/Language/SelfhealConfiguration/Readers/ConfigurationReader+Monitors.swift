@@ -90,10 +90,10 @@ extension ConfigurationReader {
         guard let checked, let method = syntax.method else {
             return nil
         }
-        if checked.healthy == nil, checked.probe.needsCondition {
+        if checked.healthy == nil, checked.probe.descriptor.health == nil {
             self.sink.report(.monitorWithoutCondition(method.value, at: method.span))
         }
-        if case .kubernetes = checked.probe {
+        if checked.probe.descriptor == .kubernetes {
             self.ownMonitors.ofPods.append(method.span)
         }
         let usual = Spanned(checked.probe.method, at: method.span)
@@ -248,40 +248,34 @@ extension MonitorWord {
         case .kafka:
             let port = node.ports[node.kafkaPortName(asking: [.metadata])]
             return port.map { _ in NodeMonitor(probe: .kafka(ask: [.metadata])) }
-        case .tls:
-            let question = TLSProbeSpec<Template>(address: nil, port: "tls", name: nil)
-            return node.ports["tls"].map { _ in NodeMonitor(probe: .tls(question)) }
+        case .tls: return node.ports["tls"].flatMap { _ in Self.monitor(.tls, ["port": "tls"]) }
         case .http:
             let question = HTTPProbeSpec(url: nil, port: "http", path: nil)
             return node.ports["http"].map { _ in NodeMonitor(probe: .http(question)) }
         case .jmx:
-            guard node.ports["jolokia"] != nil, let mbean = Self.template("java.lang:type=Runtime"),
-                let attribute = Self.template("Uptime"), let healthy = CELExpression.parse("result.value > 0.0").0
-            else {
+            guard node.ports["jolokia"] != nil, let healthy = CELExpression.parse("result.value > 0.0").0 else {
                 return nil
             }
-            let question = JMXProbeSpec<Template>(
-                url: nil,
-                port: "jolokia",
-                mbean: mbean,
-                attribute: attribute,
-                path: nil
-            )
-            return NodeMonitor(probe: .jmx(question), healthy: Expression(healthy, place: Self.nowhere))
+            let uptime = ["port": "jolokia", "mbean": "java.lang:type=Runtime", "attribute": "Uptime"]
+            return Self.monitor(.jmx, uptime, healthy: Expression(healthy, place: Self.nowhere))
         case .kubernetes:
-            guard inventory.kubernetes != nil, let pod = ConfigurationReader.pod(behind: node.host),
-                let namespace = Self.template(pod.namespace), let name = Self.template(pod.name)
-            else {
+            guard inventory.kubernetes != nil, let pod = ConfigurationReader.pod(behind: node.host) else {
                 return nil
             }
-            return NodeMonitor(probe: .kubernetes(KubernetesProbeSpec(namespace: namespace, pod: name)))
+            return Self.monitor(.kubernetes, ["namespace": pod.namespace, "pod": pod.name])
         }
     }
 
     private static let nowhere = Place(line: 1, column: 1)
 
-    private static func template(_ text: String) -> Template? {
-        CELTemplate.parse(text).0.map { Template($0, place: self.nowhere) }
+    private static func monitor(
+        _ descriptor: ProbeDescriptor,
+        _ arguments: [String: String?],
+        healthy: Expression? = nil
+    ) -> NodeMonitor? {
+        ProbeCall(descriptor, arguments)
+            .mapTexts { text in CELTemplate.parse(text).0.map { Template($0, place: self.nowhere) } }
+            .map { NodeMonitor(probe: .generic($0), healthy: healthy) }
     }
 
     var needs: String {
@@ -300,14 +294,6 @@ extension MonitorWord {
 }
 
 extension ProbeSpecification {
-    /// Whether its answer says nothing of health by itself.
-    fileprivate var needsCondition: Bool {
-        switch self {
-        case .jmx, .prometheus: true
-        case .tcp, .http, .zookeeper, .kafka, .tls, .dns, .ssh, .kubernetes: false
-        }
-    }
-
     /// The port of the node that it asks.
     fileprivate func port(of node: Node) -> String? {
         switch self {
@@ -315,9 +301,8 @@ extension ProbeSpecification {
         case .zookeeper: "client"
         case .kafka(let ask): node.kafkaPortName(asking: ask)
         case .http(let question): question.url == nil ? question.port : nil
-        case .tls(let question): question.address == nil ? question.port : nil
-        case .jmx(let question): question.url == nil ? question.port : nil
-        case .prometheus, .dns, .ssh, .kubernetes: nil
+        case .generic(let call): call.nodePort
+        case .ssh: nil
         }
     }
 }

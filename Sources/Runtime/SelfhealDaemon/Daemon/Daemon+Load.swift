@@ -27,7 +27,7 @@ extension Daemon {
     }
 
     private func ask(_ query: String, _ rule: LoadRule, _ timeout: Milliseconds) async -> LoadReading.Answer {
-        let question = ProbeRequest.Question.prometheus(PrometheusProbeSpec(url: rule.url, query: query))
+        let question = ProbeRequest.Question.generic(ProbeCall(.prometheus, ["url": rule.url, "query": query]))
         let order = ProbeRequest(question: question, targets: [], timeout: timeout)
         let inventory = self.engine.configuration.inventory
         let facts = await self.engine.probes.probe(order, in: inventory).first?.facts ?? [:]

@@ -62,8 +62,8 @@ extension NodeMonitor {
             return false
         }
         return switch self.probe {
-        case .prometheus, .dns, .kubernetes: true
-        case .http, .jmx, .tls, .tcp, .zookeeper, .kafka, .ssh:
+        case .generic(let call) where call.descriptor.portArgument == nil: true
+        case .http, .tcp, .zookeeper, .kafka, .ssh, .generic:
             monitors.count > 1 && inventory.vantage == nil && monitors.count { $0.probe == self.probe } > 1
         }
     }

@@ -153,7 +153,7 @@ package struct Preflight {
     }
 
     private func problems(with probe: ProbeSpecification, _ step: PlanPreview.Step) -> [Problem] {
-        if case .kubernetes = probe, self.binding.inventory.kubernetes == nil {
+        if probe.descriptor == .kubernetes, self.binding.inventory.kubernetes == nil {
             let help = "write 'kubernetes: { url: …, token: \"${file:…}\" }' there"
             return [Problem("the address of the Kubernetes API is not configured", help)]
         }

@@ -1,0 +1,69 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Probes
+import RunPlan
+import RunVocabulary
+import SecretSources
+
+/// A server on one of a node's ports, with everything that an adapter needs to probe it.
+struct ProbedServer {
+    let call: ProbeCall<String>
+    let host: String
+    let port: UInt16
+    /// The values of the call's secret arguments, by name.
+    let secrets: [String: Secret<String>]
+    let timeout: Milliseconds
+    let prober: SocketProber
+}
+
+/// Connects each generic kind of probe to its adapter.
+extension LiveProbeRunner {
+    func send(
+        _ call: ProbeCall<String>,
+        to node: Node?,
+        in inventory: Inventory,
+        _ timeout: Milliseconds
+    ) async -> [String: Fact] {
+        switch call.descriptor {
+        case .tls: await self.askTLS(call, of: node, in: inventory, timeout)
+        case .jmx: await self.askJMX(call, of: node, in: inventory, timeout)
+        case .prometheus: await self.askPrometheus(call, in: inventory, timeout)
+        case .kubernetes: await self.askKubernetes(call, in: inventory, timeout)
+        case .dns: await self.askDNS(call, timeout)
+        default: ["problem": .string("the probe '\(call.descriptor)' has no adapter")]
+        }
+    }
+
+    /// Finds the node's port and reads the secrets, runs the adapter, and masks the secrets in its result.
+    private func probe(
+        _ call: ProbeCall<String>,
+        on node: Node?,
+        _ timeout: Milliseconds,
+        with adapter: (ProbedServer) async -> [String: Fact]
+    ) async -> [String: Fact] {
+        let portName = call.port ?? ""
+        guard let node, let port = node.port(named: portName).flatMap({ UInt16(exactly: $0) }) else {
+            return ["problem": .string("\(node?.name.text ?? "the target") has no port '\(portName)'")]
+        }
+        var secrets: [String: Secret<String>] = [:]
+        for argument in call.descriptor.arguments where argument.type == .secret {
+            do throws(SecretReading.Problem) {
+                if let source = call[argument.name].flatMap(SecretSource.init(reference:)) {
+                    secrets[argument.name] = try SecretReading.read(source)
+                }
+            } catch {
+                return ["problem": .string("cannot read '\(argument.name)': \(error.message)")]
+            }
+        }
+        let server = ProbedServer(
+            call: call,
+            host: node.host,
+            port: port,
+            secrets: secrets,
+            timeout: timeout,
+            prober: self.prober
+        )
+        return Self.masking(Array(secrets.values), in: await adapter(server))
+    }
+}

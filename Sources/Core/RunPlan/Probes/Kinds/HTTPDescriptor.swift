@@ -1,0 +1,34 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+
+extension ProbeDescriptor {
+    package static let http = ProbeDescriptor(
+        name: "http",
+        summary: "Sends one GET request.",
+        fields: [
+            .answered,
+            ProbeField("status", .int, "The HTTP status."),
+            ProbeField("body", .string, "The first 64 KiB of the body."),
+            .latency, .problem,
+        ],
+        health: ProbeHealthRule("the status is 200 to 399") { facts in
+            guard case .int(let status) = facts["status"] else {
+                return nil
+            }
+            // These statuses refuse the probe's credentials or protocol version, which a healthy server does too.
+            guard ![401, 403, 407, 426, 505].contains(status) else {
+                facts["problem"] = .string(
+                    "the server refused the probe with status \(status), so its health is unknown; "
+                        + "check 'endpoints' in the configuration, or decide with 'healthy'"
+                )
+                return nil
+            }
+            if !(200...399).contains(status) {
+                facts["problem"] = .string("it responded with status \(status)")
+            }
+            return .bool((200...399).contains(status))
+        }
+    )
+}

@@ -1,0 +1,26 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+
+extension ProbeDescriptor {
+    package static let zookeeper = ProbeDescriptor(
+        name: "zookeeper",
+        summary: "Queries a ZooKeeper server.",
+        fields: [
+            .answered,
+            ProbeField("serving", .bool, "Whether the server serves clients."),
+            ProbeField("mode", .string, "The server's part in the ensemble.", words: ResultTypes.zookeeperModes),
+            ProbeField("zxid", .int, "The id of the last transaction."),
+            ProbeField("epoch", .int, "The current epoch."),
+            ProbeField("data", .string, "The state of the data on disk.", words: ["intact", "lost", "damaged"]),
+            ProbeField("cluster_id", .string, "The Kafka cluster id in the znode /cluster/id."),
+            ProbeField("node_count", .int, "The number of znodes."),
+            ProbeField("synced_followers", .int, "On a leader, the number of followers that are in sync."),
+            ProbeField("quorum_size", .int, "On a leader, the number of voters."),
+            ProbeField("version", .string, "The server's version."),
+            .latency, .problem,
+        ],
+        health: ProbeHealthRule("the server is serving") { $0["serving"] }
+    )
+}

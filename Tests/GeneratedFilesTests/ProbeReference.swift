@@ -1,0 +1,32 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CELExpressions
+import RunPlan
+
+/// The reference page of probe results, made from the descriptors.
+enum ProbeReference {
+    static var text: String {
+        let introduction = [
+            Markdown.notice(source: "the probe descriptors"), "# Probe reference",
+            "The result of each kind of probe. Every result also has `target`, the probed node. "
+                + "[probe](../language/probe.md) has examples.",
+        ]
+        return (introduction + ProbeDescriptor.all.flatMap(self.section)).joined(separator: "\n\n") + "\n"
+    }
+
+    private static func section(_ descriptor: ProbeDescriptor) -> [String] {
+        let health =
+            descriptor.health.map { "As a monitor without `healthy`, it reports the node up if \($0.summary)." }
+            ?? "As a monitor, it needs `healthy`."
+        let rows = descriptor.fields.map { field in
+            let type = field.words.isEmpty ? "`\(field.type)`" : Markdown.list(field.words, "or")
+            return ["`\(field.name)`", type, Markdown.prose(field.summary)]
+        }
+        return [
+            "## \(descriptor.name)",
+            "\(descriptor.summary) \(health) See its [arguments](runbook.md#\(descriptor.name)_probe).",
+            Markdown.table(["Field", "Type", "Meaning"], rows),
+        ]
+    }
+}
