@@ -81,19 +81,9 @@ enum ProbeBench {
 
     /// Bound and never listening: whoever connects is refused, and nobody else gets the port meanwhile.
     static func withClosedPort(_ work: (_ port: UInt16) async throws -> Void) async throws {
-        let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
-        defer { close(descriptor) }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isBound = withUnsafeMutablePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { address in
-                bind(descriptor, address, length) == 0 && getsockname(descriptor, address, &length) == 0
-            }
-        }
-        try #require(isBound)
-        try await work(UInt16(bigEndian: address.sin_port))
+        let closed = try ClosedPort()
+        defer { withExtendedLifetime(closed) {} }
+        try await work(closed.port)
     }
 }
 

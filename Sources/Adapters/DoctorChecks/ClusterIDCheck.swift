@@ -19,7 +19,7 @@ package enum ClusterIDCheck {
         using prober: SocketProber,
         timeout: Milliseconds
     ) async -> Finding? {
-        let probes = inventory.nodes.filter { $0.roles.contains("zookeeper") }.prefix(self.memberLimit)
+        let probes = inventory.nodes.filter { $0.has(.zookeeper) }.prefix(self.memberLimit)
             .compactMap { ZooKeeperProbe(of: $0, in: inventory, timeout: timeout) }
         guard !probes.isEmpty else {
             return nil
@@ -51,7 +51,7 @@ package enum ClusterIDCheck {
             // An ensemble that Kafka does not use has no cluster id.
             let isForKafka =
                 missing.foundUnder != nil || !missing.chroot.isEmpty || !inventory.clusterID.isEmpty
-                || inventory.nodes.contains { $0.roles.contains("kafka_broker") }
+                || inventory.nodes.contains { $0.has(.kafkaBroker) }
             return Finding("zookeeper", isForKafka ? .wrong : .note, missing.summary, cure: missing.fix)
         case .failed, nil: return nil
         }

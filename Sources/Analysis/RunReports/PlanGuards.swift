@@ -18,7 +18,9 @@ package enum PlanGuards {
             }
             let (names, isCertain) = self.targets(of: step)
             let nodes = names.compactMap { inventory[$0] }
-            if let margin = nodes.lazy.compactMap({ QuorumMargin(taking: $0, in: inventory) }).first {
+            var roles: Set<RoleTraits> = []
+            for margin in nodes.flatMap({ QuorumMargin.all(taking: $0, in: inventory) })
+            where roles.insert(margin.role).inserted {
                 let quorum = Inventory.quorum(voters: margin.voters.count)
                 let spare = margin.voters.count - quorum
                 let taken = names.count { margin.voters.contains($0) }
@@ -27,7 +29,7 @@ package enum PlanGuards {
                     "'\(step.state.step)' keeps at least \(quorum) of \(margin.voters.count) voters serving\(stop)"
                 )
             }
-            if nodes.contains(where: { $0.roles.contains("kafka_broker") }) {
+            if nodes.contains(where: { $0.has(.kafkaBroker) }) {
                 lines.append("'\(step.state.step)' stops no broker that partitions need to accept writes")
                 if !binding.plan.isForMassFailure, effect == .restarts {
                     lines.append("'\(step.state.step)' restarts no running broker while the quorum is lost")

@@ -64,6 +64,7 @@ package enum TrialRun {
         scenario.until = self.limit
         scenario.cluster.name = inventory.clusterName
         scenario.cluster.id = inventory.clusterID.isEmpty ? scenario.cluster.id : inventory.clusterID
+        scenario.cluster.roles = inventory.roles ?? []
         let named = Set(plan.selections.flatMap { $0.nodes ?? [] })
         var counts: [[String]: Int] = [:]
         for node in inventory.nodes {
@@ -76,21 +77,21 @@ package enum TrialRun {
             attributes.ports = node.ports
             attributes.isMonitored = !node.allMonitors.isEmpty
             scenario.cluster.attributes[node.name] = attributes
-            if node.roles.contains("zookeeper") {
+            if node.has(.zookeeper) {
                 var member = Scenario.Member(name: node.name)
                 member.isVoter = node.isVoter
                 member.datacenter = node.datacenter
                 scenario.cluster.members.append(member)
-            } else if node.roles.contains("kafka_broker") {
+            } else if node.has(.kafkaBroker) {
                 var broker = Scenario.Broker(name: node.name)
                 broker.datacenter = node.datacenter
-                broker.isController = node.roles.contains("kraft_controller")
+                broker.isController = node.has(.kraftController)
                 scenario.cluster.brokers.append(broker)
             } else {
                 var host = Scenario.Host(name: node.name, roles: node.roles)
                 host.datacenter = node.datacenter
-                host.service =
-                    (node.services + inventory.services).first { !["zookeeper", "kafka"].contains($0.name) }?.name
+                let modeled = [RoleTraits.zookeeper, .kafkaBroker].map(\.service)
+                host.service = (node.services + inventory.services).first { !modeled.contains($0.name) }?.name
                 scenario.cluster.hosts.append(host)
             }
         }
@@ -115,9 +116,9 @@ package enum TrialRun {
                 return named
             }
             return switch selection.role {
-            case "zookeeper": cluster.members.first?.name
-            case "kafka_broker": cluster.brokers.first?.name
-            case "kraft_controller" where cluster.brokers.contains(where: \.isController):
+            case RoleTraits.zookeeper.name: cluster.members.first?.name
+            case RoleTraits.kafkaBroker.name: cluster.brokers.first?.name
+            case RoleTraits.kraftController.name where cluster.brokers.contains(where: \.isController):
                 cluster.brokers.first(where: \.isController)?.name
             case let role?: cluster.hosts.first { $0.roles.contains(role) }?.name
             case nil: nil

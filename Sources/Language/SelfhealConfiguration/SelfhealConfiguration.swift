@@ -204,6 +204,7 @@ extension SelfhealConfiguration {
         Key("cluster", .table(.cluster), "The cluster and its nodes."),
         Key("ssh", .table(.ssh), "The default SSH settings of nodes."),
         Key("services", .services, "The commands behind a runbook's 'service', by service name."),
+        Key("roles", .map(.table(.roleTraits)), "The traits of roles that are not built in, by role name."),
         Key("kafka", .table(.kafka), "TLS and SASL for Kafka probes."),
         Key("kubernetes", .table(.kubernetes), "The API server for Kubernetes probes."),
         Key(

@@ -76,7 +76,7 @@ extension LiveProbeRunner {
     ///
     /// `nil` if the configuration lists none, or none answers.
     private func zooKeeperQuorum(in inventory: Inventory, _ timeout: Milliseconds) async -> Bool? {
-        let voters = inventory.nodes.filter { $0.isVoter && $0.roles.contains("zookeeper") }
+        let voters = inventory.nodes.filter { $0.isVoter && $0.has(.zookeeper) }
         return await withTaskGroup(of: Fact?.self) { group in
             for voter in voters {
                 group.addTask { await self.ask(.zookeeper([.srvr]), of: voter, in: inventory, timeout)["serving"] }

@@ -22,7 +22,7 @@ extension ZooKeeperProbe {
 
     /// The probes for the voters that could follow this node; none if the node cannot lead.
     static func otherVoters(of node: Node, in inventory: Inventory, timeout: Milliseconds) -> [ZooKeeperProbe] {
-        let votes = { (node: Node) in node.isVoter && node.roles.contains("zookeeper") }
+        let votes = { (node: Node) in node.isVoter && node.has(.zookeeper) }
         guard votes(node) else {
             return []
         }

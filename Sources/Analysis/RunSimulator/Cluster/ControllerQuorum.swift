@@ -8,7 +8,7 @@ import RunVocabulary
 ///
 /// They have a leader as long as a majority of them votes. A controller that returns beside one that has the log catches up at once.
 struct ControllerQuorum: Sendable {
-    static let role = "kraft_controller"
+    static let role = RoleTraits.kraftController.name
 
     struct Voter: Sendable {
         let place: SimulatedCluster.Place

@@ -275,24 +275,24 @@ extension Scenario.Cluster {
     /// The configuration that such a cluster would have.
     package var inventory: Inventory {
         let members = self.members.enumerated().map { index, member in
-            var node = Node(name: member.name, host: member.name.text, roles: ["zookeeper"])
+            var node = Node(name: member.name, host: member.name.text, roles: [RoleTraits.zookeeper.name])
             node.id = index + 1
             node.isVoter = member.isVoter
             node.datacenter = member.datacenter
             node.ports = ["client": 2181, "admin": 8080]
             node.dataFolder = "/var/lib/zookeeper"
-            node.monitor = .zookeeper(ask: [.srvr])
+            node.monitor = RoleTraits.zookeeper.monitor?.probe
             return node
         }
         let controllerMonitor: ProbeSpecification =
             self.plantedDefects.contains(.monitorsControllerPort) ? .tcp(port: "controller") : .kafka(ask: [.quorum])
         let brokers = self.brokers.enumerated().map { index, broker in
-            var node = Node(name: broker.name, host: broker.name.text, roles: ["kafka_broker"])
+            var node = Node(name: broker.name, host: broker.name.text, roles: [RoleTraits.kafkaBroker.name])
             node.id = index + 1
             node.datacenter = broker.datacenter
             node.ports = ["broker": 9092]
             node.dataFolder = "/var/lib/kafka"
-            node.monitor = .tcp(port: "broker")
+            node.monitor = RoleTraits.kafkaBroker.monitor?.probe
             if broker.isController, !self.plantedDefects.contains(.omitsCombinedControllers) {
                 node.roles.append(ControllerQuorum.role)
                 node.ports["controller"] = 9093
@@ -316,11 +316,12 @@ extension Scenario.Cluster {
             return node
         }
         let others = hosts.enumerated().map { $1.configuredIfRetired(id: members.count + $0 + 1) }
-        var services = ["zookeeper", "kafka"]
-        for service in self.hosts.compactMap(\.service) where !services.contains(service) {
+        var services = [RoleTraits.zookeeper, .kafkaBroker].compactMap(\.service)
+        for service in self.hosts.compactMap(\.service) + self.roles.compactMap(\.service)
+        where !services.contains(service) {
             services.append(service)
         }
-        return Inventory(
+        var inventory = Inventory(
             clusterName: self.name,
             clusterID: self.id,
             nodes: (members + brokers + others).map { $0.configured(by: self.attributes[$0.name] ?? .init()) },
@@ -329,5 +330,7 @@ extension Scenario.Cluster {
                 return Service(name: service, commands: Dictionary(uniqueKeysWithValues: verbs))
             }
         )
+        inventory.roles = self.roles.isEmpty ? nil : self.roles
+        return inventory
     }
 }

@@ -195,18 +195,18 @@ extension Ensemble {
 extension Scenario.Cluster {
     fileprivate mutating func add(_ node: Node, _ beginning: NodeInitialState) {
         let process: Scenario.Process = beginning == .up || beginning == .cut ? .up : .down
-        if node.roles.contains("zookeeper") {
+        if node.has(.zookeeper) {
             var member = Scenario.Member(name: node.name)
             (member.process, member.isVoter) = (process, node.isVoter)
             member.holding = beginning == .lost ? .lost : .intact
             // The verifier's numbers, since its wrong answers are heard beside these.
             (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
             self.members.append(member)
-        } else if node.roles.contains("kafka_broker") {
+        } else if node.has(.kafkaBroker) {
             var broker = Scenario.Broker(name: node.name)
             (broker.process, broker.datacenter) = (process, node.datacenter)
             broker.isController =
-                node.roles.contains(ControllerQuorum.role) || self.plantedDefects.contains(.omitsCombinedControllers)
+                node.has(.kraftController) || self.plantedDefects.contains(.omitsCombinedControllers)
             self.brokers.append(broker)
         } else {
             var host = Scenario.Host(name: node.name, roles: node.roles)

@@ -49,6 +49,15 @@ extension KeyTable {
                 "The number of dedicated KRaft controllers (controller1, controller2, …). With 'combined', every broker is also a controller."
             ),
             Key("nodes", .map(.table(.simulatedHost)), "Other nodes, by name."),
+            Key("roles", .map(.tableOrNull(.simulatedRole)), "The traits of these nodes' roles, by role name."),
+        ]
+    )
+
+    static let simulatedRole = KeyTable(
+        "role_traits",
+        [
+            Key("service", .nonEmptyString, "The service whose process makes a node a member of the role."),
+            Key("quorum", .bool, default: false, "Whether the quorum guard rail protects a majority of its nodes."),
         ]
     )
 

@@ -68,6 +68,8 @@ extension Scenario {
         package var brokers: [Broker] = []
         package var hosts: [Host] = []
         package var attributes: [NodeName: NodeAttributes] = [:]
+        /// The declared roles, as in a configuration.
+        package var roles: [RoleTraits] = []
         /// How many znodes the tree has; a tree that was begun anew has ``emptyTree``.
         package var znodes = 137
         /// Each has up to three replicas, on brokers that follow one another.

@@ -3,6 +3,7 @@
 
 import KeyTables
 import Monitoring
+import RunPlan
 import RunVocabulary
 import RunbookSource
 import RunbookYAML
@@ -22,7 +23,7 @@ extension ScenarioReader {
             let count = fields.int(of: node, "controllers") ?? 0
             cluster.hosts += (0..<count).map { index in
                 var host = Scenario.Host(name: NodeName("controller\(index + 1)"), roles: [ControllerQuorum.role])
-                host.service = "kafka_controller"
+                host.service = RoleTraits.kraftController.service
                 return host
             }
         } else {

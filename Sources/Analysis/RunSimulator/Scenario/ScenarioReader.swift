@@ -112,6 +112,7 @@ package struct ScenarioReader {
         cluster.brokers = self.nodes("brokers", prefix: "kafka", fields) { self.broker($0, $1, &attributes) }
         cluster.hosts = fields.named("nodes").prefix(Self.nodeLimit).compactMap { self.host($0, &attributes) }
         cluster.attributes = attributes
+        cluster.roles = fields.named("roles").compactMap { self.role($0, of: cluster.hosts) }
         if let controllers = fields.take("controllers") {
             self.addControllers(controllers, fields, to: &cluster)
         }

@@ -51,8 +51,8 @@ extension Simulation {
 
     private mutating func observations(_ checks: Admission.Checks) -> Admission.Observations {
         var observations = Admission.Observations()
-        for (kind, voters) in checks.voters {
-            observations.voters[kind] = self.reports(kind.question, of: voters)
+        for (role, voters) in checks.voters {
+            observations.voters[role] = role.voterQuestion.map { self.reports($0, of: voters) }
         }
         observations.ports = self.reports(Admission.Checks.portQuestion, of: checks.ports)
         observations.monitored = checks.monitored.map {

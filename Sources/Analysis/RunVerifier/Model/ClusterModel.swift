@@ -54,8 +54,8 @@ struct ClusterModel: Sendable {
         self.kafka = kafka
         self.inventory = inventory
         let kinds = inventory.nodes.map { node -> Kind in
-            if node.roles.contains("zookeeper") { return .member }
-            return node.roles.contains("kafka_broker") ? .broker : .host
+            if node.has(.zookeeper) { return .member }
+            return node.has(.kafkaBroker) ? .broker : .host
         }
         self.kinds = kinds
         self.members = kinds.indices.filter { kinds[$0] == .member }
@@ -63,7 +63,7 @@ struct ClusterModel: Sendable {
         self.partitions = Partition.all(on: self.brokers, of: inventory)
         self.controllers =
             kafka.plantedDefects.contains(.omitsCombinedControllers)
-            ? self.brokers : kinds.indices.filter { inventory.nodes[$0].roles.contains("kraft_controller") }
+            ? self.brokers : kinds.indices.filter { inventory.nodes[$0].has(.kraftController) }
         self.leaders = (self.members + self.controllers).reduce(0) { $0 | 1 << UInt16($1) }
         self.voters = kinds.indices.filter { kinds[$0] == .member && inventory.nodes[$0].isVoter }
         self.indices = Dictionary(uniqueKeysWithValues: inventory.nodes.enumerated().map { ($1.name, $0) })

@@ -49,7 +49,7 @@ struct FixedReadings {
         let inventory = binding.inventory
         self.comparands = BoundaryValues(binding)
         self.names = Set(plan.states.flatMap { Self.deciding(in: $0.state) { _ in true } }.flatMap(\.cel.freeNames))
-        let sites = Dictionary(grouping: inventory.nodes.filter { $0.roles.contains("kafka_broker") }, by: \.datacenter)
+        let sites = Dictionary(grouping: inventory.nodes.filter { $0.has(.kafkaBroker) }, by: \.datacenter)
         self.partitions = sites.values.map(\.count).max() ?? 0
     }
 

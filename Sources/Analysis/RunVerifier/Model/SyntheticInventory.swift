@@ -8,8 +8,11 @@ import RunVocabulary
 
 /// An inventory that fits a runbook, for when there is no configuration: as many nodes of each role as are assumed.
 package enum SyntheticInventory {
-    private static let sizes = ["zookeeper": 3, "kafka_broker": 3, "kraft_controller": 3]
-    private static let shortNames = ["zookeeper": "zk", "kafka_broker": "kafka", "kraft_controller": "controller"]
+    private static let sizes = Dictionary(uniqueKeysWithValues: RoleTraits.builtIn.map { ($0.name, 3) })
+    private static let shortNames = [
+        RoleTraits.zookeeper.name: "zk", RoleTraits.kafkaBroker.name: "kafka",
+        RoleTraits.kraftController.name: "controller",
+    ]
 
     /// `counts` says how many nodes a selection has, by its name; else it is what `expect_targets` asks for, else the role's usual
     /// number.
@@ -77,17 +80,18 @@ package enum SyntheticInventory {
             services: self.services(of: plan)
         )
         inventory.clusters = configured.clusters
+        inventory.roles = configured.roles
         return inventory.pretendingClusters(of: plan)
     }
 
     /// Replaces a node's services and monitors with those that the model has for its roles.
     private static func modelled(_ configured: Node) -> Node {
         var node = configured
-        let roles = ["zookeeper", "kafka_broker", "kraft_controller"].filter(node.roles.contains)
+        let roles = RoleTraits.builtIn.filter(node.has)
         node.services = []
         node.monitors = nil
-        node.monitor = configured.allMonitors.isEmpty ? nil : self.node(node.name, roles.first ?? "", "").monitor
-        if roles == ["kafka_broker", "kraft_controller"], node.monitor != nil {
+        node.monitor = configured.allMonitors.isEmpty ? nil : self.node(node.name, roles.first?.name ?? "", "").monitor
+        if roles == [.kafkaBroker, .kraftController], node.monitor != nil {
             node.monitors = [
                 NodeMonitor(name: "broker", probe: .tcp(port: "broker")),
                 NodeMonitor(name: "controller", probe: .kafka(ask: [.quorum])),
@@ -140,8 +144,9 @@ package enum SyntheticInventory {
     private static func applying(_ kafka: KafkaAssumptions, to selected: [Node]) -> [Node] {
         var nodes = selected
         if let mode = kafka.mode {
-            let needed = mode == .zookeeper ? "zookeeper" : mode == .kraft ? "kraft_controller" : "kafka_broker"
-            nodes.removeAll { $0.roles != [needed] && ($0.roles == ["zookeeper"] || $0.roles == ["kraft_controller"]) }
+            let role: RoleTraits = mode == .zookeeper ? .zookeeper : mode == .kraft ? .kraftController : .kafkaBroker
+            let needed = role.name
+            nodes.removeAll { $0.roles != [needed] && RoleTraits.quorumNames.map { [$0] }.contains($0.roles) }
             if !nodes.contains(where: { $0.roles == [needed] }) {
                 nodes += (1...3).map { self.node(NodeName("\(self.shortNames[needed] ?? needed)\($0)"), needed, "") }
             }
@@ -151,10 +156,10 @@ package enum SyntheticInventory {
         let isCombined = kafka.mode == .combined && !kafka.plantedDefects.contains(.omitsCombinedControllers)
         return nodes.map { node in
             var node = node
-            if node.roles == ["kraft_controller"] {
+            if node.roles == [RoleTraits.kraftController.name] {
                 node.monitor = monitor
-            } else if node.roles == ["kafka_broker"], isCombined {
-                node.roles.append("kraft_controller")
+            } else if node.roles == [RoleTraits.kafkaBroker.name], isCombined {
+                node.roles.append(RoleTraits.kraftController.name)
                 node.ports["controller"] = 9093
                 node.monitors = [
                     NodeMonitor(name: "broker", probe: .tcp(port: "broker")),
@@ -170,17 +175,12 @@ package enum SyntheticInventory {
         node.datacenter = datacenter
         node.id = Int(name.text.filter(\.isNumber))
         node.dataFolder = "/var/lib/\(role)"
+        node.monitor = RoleTraits.builtIn(named: role)?.monitor?.probe ?? .tcp(port: "main")
         switch role {
-        case "zookeeper":
-            node.ports = ["client": 2181, "admin": 8080]
-            node.monitor = .zookeeper(ask: [.srvr])
-        case "kafka_broker":
-            node.ports = ["broker": 9092]
-            node.monitor = .tcp(port: "broker")
-        case "kraft_controller":
-            node.ports = ["controller": 9093]
-            node.monitor = .kafka(ask: [.quorum])
-        default: node.monitor = .tcp(port: "main")
+        case RoleTraits.zookeeper.name: node.ports = ["client": 2181, "admin": 8080]
+        case RoleTraits.kafkaBroker.name: node.ports = ["broker": 9092]
+        case RoleTraits.kraftController.name: node.ports = ["controller": 9093]
+        default: break
         }
         return node
     }

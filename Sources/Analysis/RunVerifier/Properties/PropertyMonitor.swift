@@ -327,13 +327,13 @@ extension PropertyRules {
     /// Whether what the run knows allows it to take this voter away.
     fileprivate func quorumFindings(_ act: Action, _ machine: RunMachine) -> [Finding] {
         let inventory = machine.binding.inventory
-        guard let target = act.target, let node = inventory[target], node.isVoter,
+        guard let target = act.target, let node = inventory[target],
             [.stops, .restarts, .wipes].contains(act.effectOnNode(in: inventory)),
-            let role = ["zookeeper", "kraft_controller"].first(where: node.roles.contains)
+            let role = inventory.quorums(of: node).first(where: RoleTraits.builtIn.contains)
         else {
             return []
         }
-        let voters = inventory.nodes.filter { $0.roles.contains(role) && $0.isVoter }
+        let voters = inventory.voters(of: role)
         let known = voters.map { voter in machine.freshFacts(of: voter.name)?["serving"] }
         let serving = zip(voters, known).filter { $0.1 == .bool(true) }.map(\.0.name)
         let unknown = zip(voters, known).filter { $0.1 == nil }.map(\.0.name)

@@ -21,7 +21,6 @@ struct StaticPaths {
     private typealias Scope = [String: CELValue]
 
     private static let extraNodes = 64
-    private static let quorumRoles: Set<String> = ["zookeeper", "kraft_controller"]
     private static let unknown = CELValue.unknown(CELUnknown("known only during a run"))
 
     private(set) var parts: Set<Part> = []
@@ -178,7 +177,7 @@ struct StaticPaths {
             return nil
         }
         let hasMode = self.assumptions.kafka.mode != nil || self.assumptions.isConfigured
-        let dependsOnMode = hasMode && Self.quorumRoles.contains(role)
+        let dependsOnMode = hasMode && RoleTraits.quorumNames.contains(role)
         guard self.known != nil || !dependsOnMode else {
             return nil
         }

@@ -12,8 +12,8 @@ package import RunVocabulary
 package struct Admission: Sendable {
     /// The probes that must run right before an action.
     package struct Checks: Hashable, Sendable {
-        /// The voters to ask directly, by the kind of their quorum.
-        package var voters: [QuorumKind: [NodeName]] = [:]
+        /// The voters to ask directly, by their role.
+        package var voters: [RoleTraits: [NodeName]] = [:]
         /// The nodes to ask through their monitors.
         package var monitored: [NodeName] = []
         /// The brokers whose port shows whether they run.
@@ -30,7 +30,7 @@ package struct Admission: Sendable {
 
     /// The results of ``Checks``.
     package struct Observations: Sendable {
-        package var voters: [QuorumKind: [ProbeReport]] = [:]
+        package var voters: [RoleTraits: [ProbeReport]] = [:]
         package var monitored: [ProbeReport] = []
         package var ports: [ProbeReport] = []
         /// The number of partitions that would refuse writes without each broker; no entry if that is unknown.
@@ -95,7 +95,7 @@ package struct Admission: Sendable {
     // MARK: Checks
 
     private struct Rules {
-        var quorum: QuorumMargin?
+        var quorums: [QuorumMargin]
         var lostQuorum: LostQuorumRule?
         var peers: PeerGroupMargin?
         var keepsPartitions: Bool
@@ -103,7 +103,7 @@ package struct Admission: Sendable {
 
     private func rules(for act: Action, on node: Node) -> Rules {
         Rules(
-            quorum: QuorumMargin(taking: node, in: self.inventory),
+            quorums: QuorumMargin.all(taking: node, in: self.inventory),
             lostQuorum: self.isForMassFailure ? nil : LostQuorumRule(for: act, on: node, in: self.inventory),
             peers: self.isUnattended
                 ? PeerGroupMargin(taking: node, in: self.inventory, threshold: self.panicThreshold) : nil,
@@ -116,12 +116,12 @@ package struct Admission: Sendable {
         var monitored: Set<NodeName> = []
         for node in act.effectClass.takesDown ? act.changedNodes(in: self.inventory) : [] {
             let rules = self.rules(for: act, on: node)
-            if let margin = rules.quorum {
-                checks.voters[margin.kind] = margin.voters
+            for margin in rules.quorums {
+                checks.voters[margin.role] = margin.voters
                 monitored.formUnion(margin.voters)
             }
             if let rule = rules.lostQuorum {
-                checks.voters[rule.kind] = rule.voters
+                checks.voters[rule.role] = rule.voters
                 checks.ports.append(node.name)
             }
             monitored.formUnion(rules.peers?.company ?? [])
@@ -178,13 +178,16 @@ package struct Admission: Sendable {
         for node in ticket.act.effectClass.takesDown ? ticket.nodes : [] {
             let rules = self.rules(for: ticket.act, on: node)
             let absent = ticket.absent.subtracting([node.name])
-            // A voter's own answer comes first, because its monitor may only watch a port or an exporter.
-            let direct = (rules.quorum.flatMap { seen.voters[$0.kind] } ?? []).filter {
-                $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil
+            let quorumRefusals = rules.quorums.compactMap { margin in
+                // A voter's own answer comes first, because its monitor may only watch a port or an exporter.
+                let direct = (seen.voters[margin.role] ?? []).filter {
+                    $0.facts["answered"] == .bool(true) && $0.facts["serving"] != nil
+                }
+                return margin.refusal(seeing: direct + seen.monitored, besides: absent)
             }
             let refusal =
-                rules.quorum?.refusal(seeing: direct + seen.monitored, besides: absent)
-                ?? rules.lostQuorum.flatMap { $0.refusal(voters: seen.voters[$0.kind] ?? [], ports: seen.ports) }
+                quorumRefusals.first
+                ?? rules.lostQuorum.flatMap { $0.refusal(voters: seen.voters[$0.role] ?? [], ports: seen.ports) }
                 ?? rules.peers?.refusal(seeing: seen.monitored, besides: absent)
             if let refusal {
                 return refusal
@@ -238,13 +241,13 @@ package struct Admission: Sendable {
 
 extension Node {
     fileprivate var isBroker: Bool {
-        self.hasPartitionMonitor || self.roles.contains("kafka_broker")
+        self.hasPartitionMonitor || self.has(.kafkaBroker)
     }
 
     /// Whether it is a broker, or a combined node, with a kafka monitor.
     fileprivate var hasPartitionMonitor: Bool {
         self.allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
-            && (self.roles.contains("kafka_broker") || !self.roles.contains(QuorumKind.kraft.rawValue))
+            && (self.has(.kafkaBroker) || !self.has(.kraftController))
     }
 }
 

@@ -10,28 +10,30 @@ import RunVocabulary
 /// Without a quorum a broker keeps serving, but it cannot register again after a restart. It also stays in every ISR, so writes fail until the quorum
 /// is back. Stopping brokers without a ZooKeeper quorum is allowed, because restoring a lost ensemble requires it.
 struct LostQuorumRule: Hashable, Sendable {
-    let kind: QuorumKind
+    let role: RoleTraits
     let voters: [NodeName]
     private let broker: NodeName
     private let isRestart: Bool
 
     /// `nil` if the rule does not apply to the action.
     init?(for act: Action, on node: Node, in inventory: Inventory) {
-        guard node.roles.contains("kafka_broker"),
-            let kind = [QuorumKind.kraft, .zookeeper].first(where: { !$0.voters(in: inventory).isEmpty })
+        guard node.has(.kafkaBroker),
+            let role = [RoleTraits.kraftController, .zookeeper].first(where: { !inventory.voters(of: $0).isEmpty })
         else {
             return nil
         }
         let effect = act.effectOnNode(in: inventory)
-        guard effect == .restarts || kind == .kraft && (effect == .stops || effect == .wipes) else {
+        guard effect == .restarts || role == .kraftController && (effect == .stops || effect == .wipes) else {
             return nil
         }
         // A ZooKeeper member on the broker's host may have to be restarted to restore the quorum.
-        guard !act.services(in: inventory).contains(where: { $0.name.contains("zookeeper") }) else {
+        if let service = RoleTraits.zookeeper.service,
+            act.services(in: inventory).contains(where: { $0.name.contains(service) })
+        {
             return nil
         }
-        self.kind = kind
-        self.voters = kind.voters(in: inventory)
+        self.role = role
+        self.voters = inventory.voters(of: role).map(\.name)
         self.broker = node.name
         self.isRestart = effect == .restarts
     }
@@ -49,7 +51,7 @@ struct LostQuorumRule: Hashable, Sendable {
         else {
             return nil
         }
-        let state = self.kind == .kraft ? "the KRaft controllers have no leader" : "ZooKeeper has no quorum"
+        let state = self.role == .kraftController ? "the KRaft controllers have no leader" : "ZooKeeper has no quorum"
         return
             "\(self.broker) must not be \(self.isRestart ? "restarted" : "stopped") while \(state) (not serving: \(lost.enumeration)): "
             + "it could not rejoin the cluster, and writes to its partitions would fail; restore the quorum first"

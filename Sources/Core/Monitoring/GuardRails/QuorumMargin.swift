@@ -13,23 +13,16 @@ package struct QuorumMargin: Hashable, Sendable {
     /// Fewer have no margin that could be kept: one that is stopped always takes the quorum along.
     private static let fewest = 3
 
-    package let kind: QuorumKind
+    package let role: RoleTraits
     package let target: NodeName
     /// All that vote with the target, itself among them.
     package let voters: [NodeName]
 
-    /// Nothing when the target has no vote, or there is no margin to keep.
-    package init?(taking target: Node, in inventory: Inventory) {
-        guard target.isVoter, let kind = QuorumKind.allCases.first(where: { target.roles.contains($0.rawValue) }) else {
-            return nil
-        }
-        let voters = kind.voters(in: inventory)
-        guard voters.count >= Self.fewest else {
-            return nil
-        }
-        self.kind = kind
-        self.target = target.name
-        self.voters = voters
+    /// The margins of the quorums in which the target votes.
+    package static func all(taking target: Node, in inventory: Inventory) -> [QuorumMargin] {
+        inventory.quorums(of: target)
+            .map { Self(role: $0, target: target.name, voters: inventory.voters(of: $0).map(\.name)) }
+            .filter { $0.voters.count >= Self.fewest }
     }
 
     /// Why the target must not be taken down now, if it must not; `others` are those that acts of ours are taking down at this moment.
@@ -61,5 +54,14 @@ package struct QuorumMargin: Hashable, Sendable {
             "without \(self.target) there would be no quorum: \(serving) of the other "
             + "\(self.voters.count - 1) voters are serving, and the quorum is \(quorum) "
             + "(\(absent.joined(separator: ", ")))"
+    }
+}
+
+extension RoleTraits {
+    /// The probe that asks a voter of a built-in role whether it serves in a quorum.
+    ///
+    /// It is `nil` for a declared role, whose voters are asked through its monitor.
+    package var voterQuestion: ProbeRequest.Question? {
+        Self.builtIn.contains(self) ? self.monitor?.probe.question { _, _ in nil } : nil
     }
 }

@@ -6,10 +6,6 @@ package import RunVocabulary
 
 /// What an act does to the process that makes its node a member or a broker, for the worlds that are pretended.
 extension Action {
-    private static let serviceOfRole = [
-        "zookeeper": "zookeeper", "kafka_broker": "kafka", "kraft_controller": "kafka_controller",
-    ]
-
     /// The services of which it is a command, as the inventory spells them, and which.
     package func services(in inventory: Inventory) -> [(name: String, verb: ServiceVerb)] {
         guard case .arguments(let words) = self.command, let node = self.target.flatMap({ inventory[$0] }) else {
@@ -30,7 +26,7 @@ extension Action {
         else {
             return false
         }
-        let own = node.roles.compactMap { Self.serviceOfRole[$0] }.filter { name in
+        let own = inventory.traits(of: node).compactMap(\.service).filter { name in
             (node.services + inventory.services).contains { $0.name == name }
         }
         guard !own.isEmpty, own.count == node.roles.count else {

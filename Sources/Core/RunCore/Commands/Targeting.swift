@@ -71,7 +71,7 @@ extension ProbeRequest {
 
 extension ProbeSpecification {
     /// The probe with its templates resolved; `nil` if one of them cannot be.
-    func question(resolving text: (Template, _ isAddress: Bool) -> String?) -> ProbeRequest.Question? {
+    package func question(resolving text: (Template, _ isAddress: Bool) -> String?) -> ProbeRequest.Question? {
         switch self {
         case .tcp(let port): return .tcp(port: port)
         case .zookeeper(let ask): return .zookeeper(ask)

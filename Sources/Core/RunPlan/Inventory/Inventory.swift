@@ -27,6 +27,8 @@ package struct Inventory: Hashable, Sendable, Codable {
     package var endpoints: [HTTPEndpoint]?
     /// The nodes that are asked over SSH whether they reach another one that is silent.
     package var vantage: [NodeName]?
+    /// The roles that the configuration declares, sorted by name; `nil` if it declares none.
+    package var roles: [RoleTraits]?
 
     package init(clusterName: String, clusterID: String, nodes: [Node], services: [Service]) {
         self.clusterName = clusterName
@@ -60,8 +62,11 @@ package struct Inventory: Hashable, Sendable, Codable {
             return found.commands[verb.rawValue]
         }
         // The controller of a combined node is part of the broker's process.
-        let isCombined = node.roles.contains("kafka_broker") && node.roles.contains("kraft_controller")
-        return service == "kafka_controller" && isCombined ? self.command(of: "kafka", verb, on: node) : nil
+        let isCombined = node.has(.kafkaBroker) && node.has(.kraftController)
+        guard isCombined, service == RoleTraits.kraftController.service else {
+            return nil
+        }
+        return RoleTraits.kafkaBroker.service.flatMap { self.command(of: $0, verb, on: node) }
     }
 
     /// How many voters are a majority of `nodes`; observers do not count.
@@ -80,6 +85,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         case kubernetes = "kubernetes"
         case endpoints = "endpoints"
         case vantage = "vantage"
+        case roles = "roles"
     }
 }
 

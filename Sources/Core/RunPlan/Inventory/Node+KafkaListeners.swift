@@ -7,10 +7,10 @@ extension Node {
     ///
     /// A dedicated controller has one listener, so it may have any of the usual names.
     package var controllerPortName: String? {
-        guard self.roles.contains("kraft_controller") else {
+        guard self.has(.kraftController) else {
             return nil
         }
-        let names = self.roles.contains("kafka_broker") ? ["controller"] : ["controller", "broker", "main"]
+        let names = self.has(.kafkaBroker) ? ["controller"] : ["controller", "broker", "main"]
         return names.first { self.ports[$0] != nil }
     }
 
@@ -18,8 +18,8 @@ extension Node {
     ///
     /// A combined node is also a broker.
     package func isProbedAsController(asking questions: [KafkaProbeSpec]) -> Bool {
-        self.roles.contains("kraft_controller")
-            && (!self.roles.contains("kafka_broker") || questions.allSatisfy { $0 == .quorum })
+        self.has(.kraftController)
+            && (!self.has(.kafkaBroker) || questions.allSatisfy { $0 == .quorum })
     }
 
     /// The name of the port that a `kafka` probe with these questions connects to.

@@ -37,7 +37,7 @@ extension RunbookCompiler {
 
     private mutating func check(_ states: [Spanned<NodeInitialState>], of selection: String) {
         let role = self.syntax.selections.first { $0.name.value == selection }?.role?.value
-        if let role, role != "zookeeper" {
+        if let role, role != RoleTraits.zookeeper.name {
             for state in states where [.behind, .lost].contains(state.value) {
                 self.report(.beginsAsNoNodeCan(state.value.rawValue, role: role, at: state.span))
             }

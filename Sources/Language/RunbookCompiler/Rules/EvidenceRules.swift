@@ -17,7 +17,7 @@ struct EvidenceRules {
 
     init(_ rules: LintRules) {
         self.rules = rules
-        self.ensembles = rules.selections(ofRole: "zookeeper").sorted()
+        self.ensembles = rules.selections(ofRole: RoleTraits.zookeeper.name).sorted()
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {

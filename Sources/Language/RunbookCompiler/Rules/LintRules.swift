@@ -180,7 +180,9 @@ struct LintRules {
     func selections(ofRole role: String) -> Set<String> {
         var names = Set(self.syntax.selections.filter { $0.role?.value == role }.map(\.name.value))
         let named = Set(self.syntax.selections.filter { $0.role == nil && $0.nodes != nil }.map(\.name.value))
-        guard !named.isEmpty, let service = Self.services[role] else {
+        guard !named.isEmpty, let service = RoleTraits.builtIn(named: role)?.service,
+            role != RoleTraits.kraftController.name
+        else {
             return names
         }
         var lists = [self.syntax.steps, self.syntax.onFailure?.steps ?? [], self.syntax.finally ?? []]
@@ -194,8 +196,6 @@ struct LintRules {
         }
         return names
     }
-
-    private static let services = ["zookeeper": "zookeeper", "kafka_broker": "kafka"]
 }
 
 extension StepSyntax {

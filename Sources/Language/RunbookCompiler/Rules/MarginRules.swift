@@ -16,7 +16,7 @@ enum MarginRules {
     private static let mostStops = 20
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let members = rules.selections(ofRole: "zookeeper").union(rules.selections(ofRole: "kraft_controller"))
+        let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
         return regions.filter { $0.effects.contains(.stops) }.flatMap { region in
             let stops = region.acts.lazy.compactMap { Stop($0, in: region, members, rules) }.prefix(self.mostStops)
             return self.tooMany(Array(stops), region)
@@ -30,7 +30,8 @@ enum MarginRules {
         /// Nothing for what is no stop of members, or says itself when it is refused.
         init?(_ act: RuleRegion.Action, in region: RuleRegion, _ members: Set<String>, _ rules: LintRules) {
             guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
-                act.isOver(members, in: region) || act.effect(onService: "zookeeper") == .stops,
+                act.isOver(members, in: region)
+                    || RoleTraits.zookeeper.service.flatMap(act.effect(onService:)) == .stops,
                 let nodes = act.syntax.targets?.nodes?.cel?.root,
                 let targets = Targets(
                     act.known.meaning(of: nodes),

@@ -17,7 +17,7 @@ struct OrderRules {
 
     init(_ rules: LintRules) {
         self.rules = rules
-        self.members = Set(["zookeeper", "kafka_broker", "kraft_controller"].flatMap(rules.selections(ofRole:)))
+        self.members = Set(RoleTraits.builtIn.map(\.name).flatMap(rules.selections(ofRole:)))
     }
 
     func check(_ act: RuleRegion.Action) -> [Diagnostic] {

@@ -12,7 +12,7 @@ private typealias Code = Diagnostic.Code
 /// What keeps a quorum, and what counts as having one.
 enum QuorumRules {
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let members = rules.selections(ofRole: "zookeeper").union(rules.selections(ofRole: "kraft_controller"))
+        let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
         let together = self.together(regions, members)
         guard !members.isEmpty else {
             return together
@@ -161,7 +161,7 @@ extension CELNode {
 
 extension Selection {
     /// Whether its nodes vote.
-    var isOfQuorum: Bool { self.role == "zookeeper" || self.role == "kraft_controller" }
+    var isOfQuorum: Bool { RoleTraits.builtIn(named: self.role)?.hasQuorum ?? false }
 }
 
 extension RuleRegion.Action {

@@ -18,7 +18,7 @@ enum TrustRules {
     private static let mostMessages = 50
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let brokers = rules.selections(ofRole: "kafka_broker")
+        let brokers = rules.selections(ofRole: RoleTraits.kafkaBroker.name)
         return regions.flatMap { region in
             self.cutRecovery(region, brokers) + self.rollWithoutClients(region, brokers, rules)
                 + self.hostageOfMail(region)
@@ -135,7 +135,7 @@ enum TrustRules {
 
     /// Epochs are compared, and those of two clusters have nothing to do with one another.
     private static func strangeCluster(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
-        let members = rules.selections(ofRole: "zookeeper")
+        let members = rules.selections(ofRole: RoleTraits.zookeeper.name)
         guard !members.isEmpty else {
             return []
         }

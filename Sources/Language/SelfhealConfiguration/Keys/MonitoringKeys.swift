@@ -39,34 +39,41 @@ extension KeyTable {
     static let monitor = KeyTable(
         "monitor",
         including: [.probeKinds],
-        [
-            Key("name", .identifier, "The monitor's name in logs and metrics. Defaults to the kind of probe."),
-            Key(
-                "healthy",
-                .text,
-                "The condition for the node to be up, over 'result' and 'target'. It replaces the probe's own rule. 'jmx' and 'prometheus' need it."
-            ),
-            Key(
-                "interval",
-                .duration(atLeast: .seconds(1)),
-                "The time between probes. Defaults to 'monitoring.interval'."
-            ),
-            .intervalSeconds,
-            Key(
-                "timeout",
-                .duration(atLeast: Milliseconds(100)),
-                "The timeout of a probe. It must be shorter than the interval."
-            ),
-            .timeoutSeconds,
-            Key(
-                "optional",
-                .flag,
-                default: false,
-                "Whether the node can be up while this monitor's result is unknown."
-            ),
-            Key("roles", .identifiers, "The roles whose nodes get this monitor. Defaults to all nodes."),
-        ]
+        monitorKeys + [Key("roles", .identifiers, "The roles whose nodes get this monitor. Defaults to all nodes.")]
     )
+
+    static let roleMonitor = KeyTable("role_monitor", including: [.probeKinds], monitorKeys)
+
+    private static let monitorKeys: [Key] = [
+        Key(
+            "name",
+            .identifier,
+            "The monitor's name in logs and metrics. Defaults to the kind of probe, or to its role."
+        ),
+        Key(
+            "healthy",
+            .text,
+            "The condition for the node to be up, over 'result' and 'target'. It replaces the probe's own rule. 'jmx' and 'prometheus' need it."
+        ),
+        Key(
+            "interval",
+            .duration(atLeast: .seconds(1)),
+            "The time between probes. Defaults to 'monitoring.interval'."
+        ),
+        .intervalSeconds,
+        Key(
+            "timeout",
+            .duration(atLeast: Milliseconds(100)),
+            "The timeout of a probe. It must be shorter than the interval."
+        ),
+        .timeoutSeconds,
+        Key(
+            "optional",
+            .flag,
+            default: false,
+            "Whether the node can be up while this monitor's result is unknown."
+        ),
+    ]
 
     private static let highThroughputMode = KeyTable(
         "high_throughput_mode",

@@ -17,7 +17,7 @@ extension EffectiveConfiguration {
                 if let port = list.defaultPort, node["ports"]?[list.portName] == nil {
                     node.add(.scalar(port.settingJSON, .default), at: ["port"])
                 }
-                if list.role == NodeList.zookeeper {
+                if list.role == .zookeeper {
                     node.add(.scalar(KeyTable.node.defaultValue(of: "voter"), .default), at: ["voter"])
                 }
             }

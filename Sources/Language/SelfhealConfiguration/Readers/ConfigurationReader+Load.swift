@@ -93,7 +93,7 @@ extension ConfigurationReader {
         guard let url = words.url else {
             return nil
         }
-        let brokers = inventory.nodes.filter { $0.roles.contains("kafka_broker") }
+        let brokers = inventory.nodes.filter { $0.has(.kafkaBroker) }
         let hosts = Set((brokers.isEmpty ? inventory.nodes : brokers).map(\.host)).sorted()
             // Prometheus writes an IPv6 address in brackets, which a regular expression must escape.
             .map { WebURL.isIPv6($0) ? #"\\["# + $0 + #"\\]"# : $0 }

@@ -73,7 +73,26 @@ extension ConfigurationReader {
             }
             return MonitorEntry(way: .word(word), name: text)
         }
-        guard var reader = MappingReader(node, what: "a monitor", keys: .monitor, sink: self.sink) else {
+        return self.probeMonitor(node, keys: .monitor, named: nil)
+    }
+
+    /// Reads the monitor of a declared role, which applies to the role's nodes and has its name by default.
+    func monitor(
+        _ node: YAMLNode,
+        ofRole role: Spanned<String>,
+        _ settings: MonitorSettings
+    ) -> (entry: MonitorEntry, monitor: NodeMonitor)? {
+        guard var entry = self.probeMonitor(node, keys: .roleMonitor, named: role),
+            case .probe(let checked) = entry.way
+        else {
+            return nil
+        }
+        entry.roles = [role]
+        return (entry, entry.applied(to: NodeMonitor(probe: checked.probe, healthy: checked.healthy), settings))
+    }
+
+    private func probeMonitor(_ node: YAMLNode, keys: KeyTable, named defaultName: Spanned<String>?) -> MonitorEntry? {
+        guard var reader = MappingReader(node, what: "a monitor", keys: keys, sink: self.sink) else {
             return nil
         }
         defer { reader.finish() }
@@ -81,7 +100,7 @@ extension ConfigurationReader {
         let every = self.span("interval", orSeconds: "interval_seconds", &reader)
         let timeout = self.span("timeout", orSeconds: "timeout_seconds", &reader)
         let isOptional = reader.flag("optional")
-        let roles = (reader.texts("roles") ?? []).compactMap { self.name($0, "role") }
+        let roles = (keys.contains("roles") ? reader.texts("roles") ?? [] : []).compactMap { self.name($0, "role") }
         let syntax = MonitorSyntax(&reader)
         let (checked, problems) = CheckedMonitor.check(syntax)
         for problem in problems {
@@ -99,7 +118,7 @@ extension ConfigurationReader {
         let usual = Spanned(checked.probe.method, at: method.span)
         return MonitorEntry(
             way: .probe(checked),
-            name: name ?? usual,
+            name: name ?? defaultName ?? usual,
             every: every,
             timeout: timeout,
             isOptional: isOptional,
@@ -153,7 +172,7 @@ extension ConfigurationReader {
                 inventory.nodes[index].monitor = monitors.first?.probe
             }
         }
-        for index in inventory.nodes.indices where inventory.nodes[index].roles.contains("kraft_controller") {
+        for index in inventory.nodes.indices where inventory.nodes[index].has(.kraftController) {
             Self.addQuorumMonitor(to: &inventory.nodes[index])
         }
         for (entry, isUsed) in zip(general ?? [], isUsed) where !isUsed {
@@ -190,7 +209,7 @@ extension ConfigurationReader {
         _ settings: MonitorSettings,
         isOwn: Bool
     ) -> NodeMonitor? {
-        var monitor: NodeMonitor
+        let monitor: NodeMonitor
         switch entry.way {
         case .word(let word):
             guard let known = word.monitor(of: node, in: inventory) else {
@@ -208,12 +227,7 @@ extension ConfigurationReader {
                 )
             }
         }
-        monitor.name = entry.name.value
-        monitor.every = entry.every?.value
-        monitor.timeout =
-            entry.timeout?.value ?? entry.every.map { min(settings.timeout, Milliseconds($0.value.count * 4 / 5)) }
-        monitor.isOptional = entry.isOptional
-        return monitor
+        return entry.applied(to: monitor, settings)
     }
 
     private func checkTimes(of entry: MonitorEntry, _ settings: MonitorSettings) {
@@ -234,6 +248,17 @@ extension ConfigurationReader {
 }
 
 extension MonitorEntry {
+    /// The monitor with this entry's name and timing.
+    fileprivate func applied(to monitor: NodeMonitor, _ settings: MonitorSettings) -> NodeMonitor {
+        var monitor = monitor
+        monitor.name = self.name.value
+        monitor.every = self.every?.value
+        monitor.timeout =
+            self.timeout?.value ?? self.every.map { min(settings.timeout, Milliseconds($0.value.count * 4 / 5)) }
+        monitor.isOptional = self.isOptional
+        return monitor
+    }
+
     fileprivate func isFor(_ node: Node) -> Bool {
         self.roles.isEmpty || self.roles.contains { node.roles.contains($0.value) }
     }

@@ -10,28 +10,24 @@ import RunbookYAML
 /// A list of the cluster's nodes: what its members are, unless they say otherwise.
 struct NodeList {
     let key: String
-    let role: String?
+    let role: RoleTraits?
     /// What runbooks call the port under `port:`.
     let portName: String
     let defaultPort: Int?
 
     static let all = [
-        NodeList(key: "zookeeper_nodes", role: zookeeper, portName: "client", defaultPort: 2_181),
-        NodeList(key: "kafka_brokers", role: broker, portName: "broker", defaultPort: 9_092),
-        NodeList(key: "kraft_controllers", role: controller, portName: "controller", defaultPort: 9_093),
+        NodeList(key: "zookeeper_nodes", role: .zookeeper, portName: "client", defaultPort: 2_181),
+        NodeList(key: "kafka_brokers", role: .kafkaBroker, portName: "broker", defaultPort: 9_092),
+        NodeList(key: "kraft_controllers", role: .kraftController, portName: "controller", defaultPort: 9_093),
         NodeList(key: "nodes", role: nil, portName: "main", defaultPort: nil),
     ]
 
     /// The help text of the list's key.
     var description: String {
-        let nodes = self.role.map { "Nodes with the role '\($0)'" } ?? "Nodes with other roles"
+        let nodes = self.role.map { "Nodes with the role '\($0.name)'" } ?? "Nodes with other roles"
         let port = self.defaultPort.map { " and defaults to \($0)" } ?? ""
         return "\(nodes). Their 'port' is named '\(self.portName)'\(port)."
     }
-
-    static let zookeeper = "zookeeper"
-    static let broker = "kafka_broker"
-    static let controller = "kraft_controller"
 }
 
 /// A node as it was read, and where its parts stand.
@@ -58,7 +54,7 @@ extension ConfigurationReader {
             let voters = nodes.count { $0.node.isVoter }
             // A node that could not be read may be the one that makes their number odd.
             let isComplete = nodes.count == elements.count
-            if list.role == NodeList.zookeeper, isComplete, voters > 0, voters.isMultiple(of: 2) {
+            if list.role == .zookeeper, isComplete, voters > 0, voters.isMultiple(of: 2) {
                 self.sink.report(.evenVoters(voters, at: reader.pair(list.key)?.key.span ?? reader.span))
             }
             placed += nodes
@@ -97,7 +93,7 @@ extension ConfigurationReader {
             span: text.span,
             id: id?.span
         )
-        placed.node.roles = (list.role.map { [$0] } ?? []) + extraRoles.filter { $0 != list.role }
+        placed.node.roles = (list.role.map { [$0.name] } ?? []) + extraRoles.filter { $0 != list.role?.name }
         placed.node.id = id?.value
         placed.node.datacenter = reader.text("datacenter")?.value ?? ""
         placed.node.rack = reader.text("rack")?.value ?? ""
@@ -171,8 +167,8 @@ extension ConfigurationReader {
                 self.sink.report(.sameMeaning("controller_port", "port", at: controller.span, first: main.span))
             }
             ports.append(("controller", controller))
-            if !placed.node.roles.contains(NodeList.controller) {
-                placed.node.roles.append(NodeList.controller)
+            if !placed.node.has(.kraftController) {
+                placed.node.roles.append(RoleTraits.kraftController.name)
             }
         }
         for (name, port) in self.namedPorts(&reader) {
@@ -190,7 +186,7 @@ extension ConfigurationReader {
             placed.node.ports[name] = port.value
         }
         // One port of a node may have several names, except that a combined node has two listeners.
-        let isCombined = placed.node.roles.contains(NodeList.broker) && placed.node.controllerPortName != nil
+        let isCombined = placed.node.has(.kafkaBroker) && placed.node.controllerPortName != nil
         var numbers: Set<Int> = []
         placed.ports = ports.map(\.port).filter { numbers.insert($0.value).inserted || isCombined }
     }
@@ -211,8 +207,8 @@ extension ConfigurationReader {
 
     /// How facts about a node are found out, from what it is for.
     static func usualMonitor(of node: Node) -> ProbeSpecification? {
-        if node.roles.contains(NodeList.zookeeper) {
-            return .zookeeper(ask: [.srvr])
+        if node.has(.zookeeper) {
+            return RoleTraits.zookeeper.monitor?.probe
         }
         return (["broker", "main"].first { node.ports[$0] != nil } ?? node.controllerPortName).map { .tcp(port: $0) }
     }

@@ -67,7 +67,7 @@ struct ConfigurationReader {
         }
         let vantage = self.checked(monitoring.vantage, cluster)
         cluster?.vantage = vantage
-        site.inventory = self.withMonitors(cluster ?? site.inventory, monitoring.monitors, site.watch)
+        site.inventory = self.withRoles(reader, cluster ?? site.inventory, monitoring.monitors, site.watch)
         reader.section("logging") { section, _ in self.skip(["audit"], &section) }
         reader.section("http") { section, _ in site.http = site.http.flatMap { self.http(&section, $0) } }
         self.security(&reader, &site)

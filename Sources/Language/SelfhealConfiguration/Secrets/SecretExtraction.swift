@@ -86,7 +86,8 @@ struct SecretExtraction {
         }
         let inNode = section == "cluster" ? keys.dropFirst(2).first : nil
         let list = section == "monitoring" ? keys.dropFirst().first : inNode
-        if list == "monitors" || list == "methods" {
+        let isRoleMonitor = section == "roles" && keys.dropFirst(2).first == "monitor"
+        if list == "monitors" || list == "methods" || isRoleMonitor {
             // These are expressions, in which `token="a"` is not an assignment.
             if key == "healthy" || key == "query" { return finder.quotedSecretVariables }
             return ["url", "path", "command"].contains(key) ? finder.ranges(key: key, isSecret: isSecret) : []

@@ -24,8 +24,8 @@ package struct AdmissionProbes: Sendable {
         }
         async let monitored = self.runner.observe(checks.monitored, in: self.inventory)
         async let ports = self.ask(Admission.Checks.portQuestion, of: checks.ports)
-        for (kind, voters) in checks.voters {
-            observations.voters[kind] = await self.ask(kind.question, of: voters)
+        for (role, voters) in checks.voters {
+            observations.voters[role] = await self.ask(voters, as: role)
         }
         observations.monitored = await monitored
         observations.ports = await ports
@@ -33,6 +33,21 @@ package struct AdmissionProbes: Sendable {
             observations.partitionsKept[broker.name] = await self.partitionsKept(broker)
         }
         return observations
+    }
+
+    private func ask(_ voters: [NodeName], as role: RoleTraits) async -> [ProbeReport] {
+        if let question = role.voterQuestion {
+            return await self.ask(question, of: voters)
+        }
+        guard let monitor = role.monitor else {
+            return []
+        }
+        return await withTaskGroup(of: ProbeReport.self) { group in
+            for voter in voters {
+                group.addTask { await self.runner.look(at: voter, by: monitor.name, in: self.inventory, within: nil) }
+            }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
     }
 
     private func ask(_ question: ProbeRequest.Question, of nodes: [NodeName]) async -> [ProbeReport] {

@@ -74,7 +74,8 @@ package struct Preflight {
             )
             misfit.isWarning = steps.isEmpty
             // A Kafka cluster has ZooKeeper or controllers, so a runbook for both modes always has one empty selection.
-            let otherMode = ["zookeeper": "kraft_controller", "kraft_controller": "zookeeper"][role]
+            let modes = RoleTraits.quorumNames
+            let otherMode = modes.contains(role) ? modes.first { $0 != role } : nil
             if !steps.isEmpty || !inventory.nodes.contains(where: { $0.roles.contains { $0 == otherMode } }) {
                 misfits.append(misfit)
             }

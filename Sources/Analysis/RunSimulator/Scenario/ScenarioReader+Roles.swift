@@ -1,0 +1,30 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import KeyTables
+import RunPlan
+import RunbookSource
+import RunbookYAML
+
+extension ScenarioReader {
+    /// Reads one entry of `cluster.roles`, which must be a role of the hosts and not a built-in one.
+    func role(_ pair: YAMLPair, of hosts: [Scenario.Host]) -> RoleTraits? {
+        let name = pair.key.text
+        guard let fields = ScenarioFields(pair.value, what: "the role '\(name)'", keys: .simulatedRole, self.mistakes)
+        else {
+            return nil
+        }
+        defer { fields.finish() }
+        let isBuiltIn = RoleTraits.builtIn(named: name) != nil
+        if isBuiltIn || !hosts.contains(where: { $0.roles.contains(name) }) {
+            self.mistakes.report(
+                .scenarioContradiction(
+                    isBuiltIn ? "the role '\(name)' is built in" : "no node has the role '\(name)'",
+                    at: pair.key.span,
+                    help: isBuiltIn ? "delete this entry" : "add it to 'roles' of a node, or correct the name"
+                )
+            )
+        }
+        return RoleTraits(name: name, service: fields.text("service"), hasQuorum: fields.flag("quorum"))
+    }
+}
