@@ -98,4 +98,19 @@ import Testing
     func `an invalid endpoint is an error`(entries: String) {
         #expect(Loaded.withCluster("endpoints: [\(entries)]").found.contains("RB0550 selfheal.yaml:2"))
     }
+
+    @Test func `a probe's password stays a reference in monitors, and only there`() throws {
+        let text = """
+            cluster: { nodes: [{ host: a, port: 6379, monitors: [{ redis: { password: '${UNSET}' } }] }] }
+            defaults: { redis: { password: '${MISSING}' } }
+            """
+        let missing = Loaded(text).diagnostics.map(\.message)
+        #expect(missing.count == 1 && missing.allSatisfy { $0.contains("MISSING") }, "\(missing)")
+        let configuration = try #require(Loaded(text, environment: ["MISSING": "set"]).configuration)
+        guard case .generic(let call)? = configuration.inventory["a"]?.monitor else {
+            Issue.record("\(configuration.inventory)")
+            return
+        }
+        #expect(call.literals["password"] == "${UNSET}" && configuration.variables.contains("UNSET"))
+    }
 }
