@@ -218,6 +218,7 @@ let package = Package(
                 "SSHClient", "SecretSources", "SystemIO",
             ]
         ),
+        wrapper("Adapters/PostgresClient", ["CLibpq", "RunVocabulary"]),
         module("Adapters/Doctor", ["RunVocabulary"]),
         module(
             "Adapters/DoctorChecks",
@@ -257,6 +258,7 @@ let package = Package(
         // System: C code and system libraries.
         systemLibrary("CLibYAML", pkgConfig: "yaml-0.1", apt: "libyaml-dev"),
         systemLibrary("CLibcurl", pkgConfig: "libcurl", apt: "libcurl4-openssl-dev"),
+        systemLibrary("CLibpq", pkgConfig: "libpq", apt: "libpq-dev"),
         systemLibrary("CLibssh", pkgConfig: "libssh", apt: "libssh-dev"),
         .systemLibrary(name: "CLinux", path: "Sources/System/CLinux"),
         cTarget("System/CSupervisor"),
@@ -374,6 +376,7 @@ let package = Package(
             "RunExecutorTests",
             ["RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunTestSupport", "RunVocabulary"]
         ),
+        tests("PostgresClientTests", ["PostgresClient", "RunVocabulary", "TestSupport"]),
         tests("SQLiteStorageTests", ["RunStorage", "SQLiteStorage"]),
         tests("RunPlanTests", ["CELExpressions", "RunPlan", "RunVocabulary", "RunbookCompiler", "RunbookSource"]),
         tests("RunReplayTests", ["RunCore", "RunExecutor", "RunPlan", "RunReplay", "RunTestSupport", "RunVocabulary"]),

@@ -40,7 +40,7 @@ import Testing
 
     @Test(arguments: [
         ("CLibssh", "SSHClient"), ("CLibcurl", "CurlTransfer"),
-        ("CLibYAML", "RunbookYAML"),
+        ("CLibYAML", "RunbookYAML"), ("CLibpq", "PostgresClient"),
     ])
     func `a C library is imported by its wrapper alone`(library: String, wrapper: String) throws {
         for file in try Repository.swiftFiles(under: "Sources") where !file.path.contains("/\(wrapper)/") {

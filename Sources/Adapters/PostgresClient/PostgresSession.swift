@@ -1,0 +1,147 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import CLibpq
+import Glibc
+import Synchronization
+
+/// The deadline of one call, and whether its caller has stopped waiting.
+final class WaitLimit: Sendable {
+    private let deadline: ContinuousClock.Instant
+    private let isCancelled = Atomic(false)
+
+    init(deadline: ContinuousClock.Instant) {
+        self.deadline = deadline
+    }
+
+    func cancel() {
+        self.isCancelled.store(true, ordering: .relaxed)
+    }
+
+    func check() throws(PostgresError) {
+        if self.isCancelled.load(ordering: .relaxed) { throw .cancelled }
+        if self.deadline <= .now { throw .timedOut }
+    }
+}
+
+/// The libpq handle of a ``PostgresConnection``.
+///
+/// Its methods block, and only the connection's serial queue calls them, which makes it safe to send.
+@safe final class PostgresSession: @unchecked Sendable {
+    /// The milliseconds between two checks of the ``WaitLimit`` while the socket is silent.
+    private static let pollInterval: Int32 = 100
+
+    private var handle: OpaquePointer?
+
+    func connect(_ connectionString: String, _ limit: WaitLimit) throws(PostgresError) {
+        guard !connectionString.utf8.contains(0) else {
+            throw .zeroByte
+        }
+        guard let handle = unsafe PQconnectStart(connectionString) else {
+            throw PostgresError("libpq could not allocate a connection")
+        }
+        unsafe self.handle = handle
+        unsafe PQsetErrorVerbosity(handle, PQERRORS_VERBOSE)
+        // By default libpq prints the server's notices to standard error.
+        unsafe PQsetNoticeProcessor(handle, { _, _ in }, nil)
+        var state = unsafe PQstatus(handle) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING
+        while state == PGRES_POLLING_READING || state == PGRES_POLLING_WRITING {
+            try self.wait(for: state == PGRES_POLLING_READING ? POLLIN : POLLOUT, limit)
+            state = unsafe PQconnectPoll(handle)
+        }
+        guard state == PGRES_POLLING_OK, unsafe PQsetnonblocking(handle, 1) == 0 else {
+            throw unsafe PQconnectionNeedsPassword(handle) == 1 ? .passwordRequired : self.lastError
+        }
+    }
+
+    func query(
+        _ statement: String,
+        _ parameters: [String?],
+        rowLimit: Int,
+        _ limit: WaitLimit
+    ) throws(PostgresError) -> [PostgresConnection.Row] {
+        try self.send(statement, parameters, limit)
+        var rows: [PostgresConnection.Row] = []
+        var failure: PostgresError?
+        // The connection is ready for the next statement only after its last result, even if one was an error.
+        while let result = unsafe try self.nextResult(limit) {
+            defer { unsafe PQclear(result) }
+            switch unsafe PQresultStatus(result) {
+            case PGRES_SINGLE_TUPLE:
+                guard rows.count < rowLimit else {
+                    throw PostgresError("the result has more than \(rowLimit) rows")
+                }
+                rows.append(unsafe Self.row(of: result))
+            case PGRES_TUPLES_OK, PGRES_COMMAND_OK, PGRES_EMPTY_QUERY: break
+            case PGRES_FATAL_ERROR:
+                failure = failure ?? PostgresError(libpqMessage: unsafe String(cString: PQresultErrorMessage(result)))
+            default: throw PostgresError("the statement has an unsupported result, such as that of COPY")
+            }
+        }
+        if let failure {
+            throw failure
+        }
+        return rows
+    }
+
+    func close() {
+        unsafe PQfinish(self.handle)
+        unsafe self.handle = nil
+    }
+
+    private func send(_ statement: String, _ parameters: [String?], _ limit: WaitLimit) throws(PostgresError) {
+        guard let handle = unsafe self.handle else {
+            throw .closed
+        }
+        guard !(parameters + [statement]).contains(where: { $0?.utf8.contains(0) ?? false }) else {
+            throw .zeroByte
+        }
+        let values = unsafe parameters.map { text in unsafe text.flatMap { unsafe UnsafePointer(strdup($0)) } }
+        let isSent = unsafe PQsendQueryParams(handle, statement, Int32(parameters.count), nil, values, nil, nil, 0) == 1
+        for index in parameters.indices {
+            unsafe free(UnsafeMutablePointer(mutating: values[index]))
+        }
+        // Rows then arrive one by one, so that the row limit bounds the memory.
+        guard isSent, unsafe PQsetSingleRowMode(handle) == 1 else {
+            throw self.lastError
+        }
+        while unsafe PQflush(handle) == 1 {
+            try self.receive(orWaitFor: POLLOUT, limit)
+        }
+    }
+
+    private func nextResult(_ limit: WaitLimit) throws(PostgresError) -> OpaquePointer? {
+        while unsafe PQisBusy(self.handle) == 1 {
+            try self.receive(orWaitFor: 0, limit)
+        }
+        return unsafe PQgetResult(self.handle)
+    }
+
+    private func receive(orWaitFor events: Int32, _ limit: WaitLimit) throws(PostgresError) {
+        try self.wait(for: POLLIN | events, limit)
+        guard unsafe PQconsumeInput(self.handle) == 1 else {
+            throw self.lastError
+        }
+    }
+
+    private func wait(for events: Int32, _ limit: WaitLimit) throws(PostgresError) {
+        var socket = pollfd(fd: unsafe PQsocket(self.handle), events: Int16(events), revents: 0)
+        repeat {
+            try limit.check()
+        } while unsafe poll(&socket, 1, Self.pollInterval) <= 0
+    }
+
+    private var lastError: PostgresError {
+        PostgresError(libpqMessage: unsafe String(cString: PQerrorMessage(self.handle)))
+    }
+
+    private static func row(of result: OpaquePointer) -> PostgresConnection.Row {
+        var row: PostgresConnection.Row = [:]
+        let count = unsafe PQnfields(result)
+        for column in 0..<count where unsafe PQgetisnull(result, 0, column) == 0 {
+            let name = unsafe String(cString: PQfname(result, column))
+            row[name] = unsafe String(cString: PQgetvalue(result, 0, column))
+        }
+        return row
+    }
+}

@@ -1,0 +1,92 @@
+// Selfheal
+// SPDX-License-Identifier: Apache-2.0
+
+import Foundation
+
+/// Debian's PostgreSQL on a loopback port, with its data in a temporary directory.
+///
+/// The superuser is `postgres`. Its replication connections need no password, and all other connections do.
+package final class PostgresServer {
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    private let reserved: ClosedPort
+    private let directory = "/tmp/selfheal-postgres-\(UUID().uuidString.prefix(8))"
+    private let password: String
+    private var process: Int32?
+
+    package var port: UInt16 { self.reserved.port }
+    private var data: String { "\(self.directory)/data" }
+
+    /// Creates a new database, or a replica of a running server.
+    package init(password: String, replicaOf primary: PostgresServer? = nil) throws {
+        self.reserved = try ClosedPort()
+        self.password = password
+        try FileManager.default.createDirectory(atPath: self.directory, withIntermediateDirectories: false)
+        chmod(self.directory, 0o777)
+        if let primary {
+            let source = "host=127.0.0.1 port=\(primary.port) user=postgres"
+            try self.run("pg_basebackup", ["-d", source, "-D", self.data, "-R", "-c", "fast", "-N"])
+            return
+        }
+        try password.write(toFile: "\(self.directory)/password", atomically: false, encoding: .utf8)
+        chmod("\(self.directory)/password", 0o644)
+        let options = ["-U", "postgres", "-A", "scram-sha-256", "--pwfile", "\(self.directory)/password"]
+        try self.run("initdb", ["-D", self.data, "-N", "--no-locale", "-E", "UTF8", "--wal-segsize", "1"] + options)
+        try "host replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+            .write(toFile: "\(self.data)/pg_hba.conf", atomically: false, encoding: .utf8)
+    }
+
+    deinit {
+        self.stop()
+        try? FileManager.default.removeItem(atPath: self.directory)
+    }
+
+    /// Starts the server with these settings, and waits until it accepts connections unless `waits` is false.
+    package func start(_ settings: [String] = [], waits: Bool = true) async throws {
+        let options = ["-D", self.data, "-h", "127.0.0.1", "-p", "\(self.port)", "-k", "", "-F"]
+        let words = try Self.command("postgres", options + (["shared_buffers=8MB"] + settings).flatMap { ["-c", $0] })
+        self.process = try startProgram(words[0], Array(words.dropFirst()))
+        let end = ContinuousClock.now + .seconds(180)
+        while waits, (try? self.run("pg_isready", ["-h", "127.0.0.1", "-p", "\(self.port)"])) == nil {
+            guard ContinuousClock.now < end else {
+                throw Failure(description: "PostgreSQL did not start")
+            }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    /// Ends the server and its child processes at once, without a checkpoint.
+    package func stop() {
+        if let process = self.process.take() {
+            kill(process, SIGQUIT)
+            waitForEnd(of: process)
+        }
+    }
+
+    /// Runs SQL as the superuser.
+    package func execute(_ statement: String) throws {
+        let quoted = self.password.replacing("\\", with: "\\\\").replacing("'", with: "\\'")
+        let server = "host=127.0.0.1 port=\(self.port) user=postgres password='\(quoted)'"
+        try self.run("psql", ["-X", "-w", "-d", server, "-c", statement])
+    }
+
+    private func run(_ program: String, _ arguments: [String]) throws {
+        let words = try Self.command(program, arguments)
+        let status = try runProgram(words[0], Array(words.dropFirst()))
+        guard status == 0 else {
+            throw Failure(description: "\(program) ended with status \(status)")
+        }
+    }
+
+    /// PostgreSQL refuses to run as root, so root runs its programs as `nobody`.
+    private static func command(_ program: String, _ arguments: [String]) throws -> [String] {
+        let versions = (try? FileManager.default.contentsOfDirectory(atPath: "/usr/lib/postgresql")) ?? []
+        guard let version = versions.compactMap(Int.init).max() else {
+            throw Failure(description: "PostgreSQL is not installed; run 'scripts/packages test'")
+        }
+        let user = geteuid() == 0 ? ["/usr/bin/setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] : []
+        return user + ["/usr/lib/postgresql/\(version)/bin/\(program)"] + arguments
+    }
+}
