@@ -213,7 +213,8 @@ let package = Package(
         module(
             "Adapters/Probes/LiveProbes",
             [
-                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "ProbeKafka",
+                "CELExpressions", "CommandReceipts", "CurlTransfer", "HTTPRequests", "HostCommands", "PostgresClient",
+                "ProbeKafka",
                 "ProbeZooKeeper", "Probes", "RunCore", "RunExecutor", "RunPlan", "RunPorts", "RunVocabulary",
                 "SSHClient", "SecretSources", "SystemIO",
             ]

@@ -6,7 +6,7 @@ import Testing
 
 /// A kind that has only a descriptor works in `check`, `simulate`, `test` and `verify`.
 @Suite struct DescribedProbeTests {
-    private static let kinds = ["redis"]
+    private static let kinds = ["redis", "postgres"]
 
     private static func run(_ words: [String], _ files: [String: String]) async throws -> Selfheal.Outcome {
         let project = try Project(files)
