@@ -412,7 +412,7 @@ let package = Package(
         ),
         tests(
             "RunbookLanguageTests",
-            ["RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]
+            ["RunPlan", "RunVocabulary", "RunbookLanguage", "RunbookSource", "RunbookYAML", "TestSupport"]
         ),
         tests("RunbookSourceTests", ["RunbookSource", "TestSupport"]),
         tests(

@@ -1,6 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
+import RunPlan
 import RunbookLanguage
 import RunbookSource
 import RunbookYAML
@@ -261,7 +262,7 @@ import Testing
         expectProblem(
             117,
             "'probe' has no probe",
-            help: "give it one of tcp, http, tls, zookeeper, kafka, jmx, prometheus, kubernetes, dns, ssh",
+            help: "give it one of \(ProbeDescriptor.all.map(\.name).joined(separator: ", "))",
             in: runbook(withStep: "probe: ❶{ targets: ensemble }❶")
         )
         expectProblem(
@@ -286,7 +287,7 @@ import Testing
         expectProblem(
             117,
             "'verify' has no probe",
-            help: "give it one of tcp, http, tls, zookeeper, kafka, jmx, prometheus, kubernetes, dns, ssh",
+            help: "give it one of \(ProbeDescriptor.all.map(\.name).joined(separator: ", "))",
             in: runbook(
                 withStep: "run: { targets: e, service: kafka, do: stop }\nverify: ❶{ expect: result.open }❶"
             )
