@@ -50,7 +50,7 @@ import Testing
         let result = try Self.rehearse("failover_data_loss")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)
-        #expect(try result.entry(.gate, "asks for").text.contains("about 18000 records of 3 topics"))
+        #expect(try result.entry(.gate, "waiting for").text.contains("about 18000 records of 3 topics"))
         try Self.expectNothingBeforeApproval(in: result, at: "ask_cto", by: "grace")
     }
 
@@ -114,7 +114,7 @@ import Testing
         by person: String
     ) throws {
         let isolated = try result.entry(.fault, "cut off").at
-        let asked = try result.entry(.gate, "asks for 1 approval")
+        let asked = try result.entry(.gate, "waiting for 1 approval")
         let granted = try result.entry(.gate, "granted by \(person)")
         #expect(asked.step == gate && granted.step == gate)
         #expect(asked.at.elapsed(since: isolated) > .minutes(5))
