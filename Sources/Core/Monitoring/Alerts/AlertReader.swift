@@ -161,7 +161,7 @@ package enum AlertReader {
         do throws(JSONError) {
             return try JSON(parsing: body, limits: JSONLimits(bytes: self.messageBytes, depth: self.depthLimit))
         } catch {
-            throw Refusal("the body is not valid JSON: \(error)")
+            throw Refusal("cannot read the body: \(error)")
         }
     }
 

@@ -253,7 +253,7 @@ extension MonitorMachine {
         let reason = "\(self.reason(waiting)); \(why)"
         self.tellThatItWaits(
             self.runbooks[self.position(of: name)],
-            "'\(name)' is delayed although \(reason)",
+            "'\(name)' is delayed: \(reason)",
             until: end
         )
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))

@@ -353,7 +353,7 @@ extension ApprovalScope.Touch {
 
     private var placeText: String {
         switch self.place {
-        case .nodes(let nodes): nodes.isEmpty ? "none" : nodes.enumeration
+        case .nodes(let nodes): nodes.isEmpty ? "nothing" : nodes.enumeration
         case .local: "the local machine"
         case .request(let method): "the target of a \(method) request"
         case .call(let runbook): "the targets of the runbook '\(runbook)'"
