@@ -12,18 +12,22 @@ import Testing
 
     @Test(arguments: [
         ("", 0..<0, "no fields"), ("30 3 * *", 0..<8, "4 fields"), ("15 30 3 * * sun", 0..<2, "second"),
-        ("@reboot", 0..<7, "not a schedule"), ("60 3 * * *", 0..<2, "no minute"), ("5 24 * * *", 2..<4, "no hour"),
-        ("5 3 0 * *", 4..<5, "no day"), ("5 3 * 13 *", 6..<8, "no month"), ("5 3 * * 8", 8..<9, "no weekday"),
-        ("5 3 * * funday", 8..<14, "no weekday"), ("5 3 * jan,foo *", 10..<13, "no month"),
-        ("5,,7 3 * * *", 2..<2, "no minute"), ("-5 3 * * *", 0..<0, "no minute"), ("5- 3 * * *", 2..<2, "no minute"),
-        ("9-5 3 * * *", 0..<3, "descending"), ("1-2-3 3 * * *", 0..<5, "no minute"), ("*/0 3 * * *", 2..<3, "no step"),
-        ("*/90 3 * * *", 2..<4, "no step"), ("*/ 3 * * *", 2..<2, "no step"), ("0 9-5 * * *", 2..<5, "descending"),
-        ("0 3 30 feb *", 4..<10, "never"), ("0 3 31 4,6,9,11 *", 4..<15, "never"), ("0 ? * * *", 2..<3, "no hour"),
-        ("0 3 15W * *", 4..<7, "no day"), ("@every 7m", 7..<9, "does not divide"),
+        ("@reboot", 0..<7, "not a schedule"), ("60 3 * * *", 0..<2, "valid minute"),
+        ("5 24 * * *", 2..<4, "valid hour"),
+        ("5 3 0 * *", 4..<5, "valid day"), ("5 3 * 13 *", 6..<8, "valid month"), ("5 3 * * 8", 8..<9, "valid weekday"),
+        ("5 3 * * funday", 8..<14, "valid weekday"), ("5 3 * jan,foo *", 10..<13, "valid month"),
+        ("5,,7 3 * * *", 2..<2, "valid minute"), ("-5 3 * * *", 0..<0, "valid minute"),
+        ("5- 3 * * *", 2..<2, "valid minute"),
+        ("9-5 3 * * *", 0..<3, "descending"), ("1-2-3 3 * * *", 0..<5, "valid minute"),
+        ("*/0 3 * * *", 2..<3, "valid step"),
+        ("*/90 3 * * *", 2..<4, "valid step"), ("*/ 3 * * *", 2..<2, "valid step"),
+        ("0 9-5 * * *", 2..<5, "descending"),
+        ("0 3 30 feb *", 4..<10, "never"), ("0 3 31 4,6,9,11 *", 4..<15, "never"), ("0 ? * * *", 2..<3, "valid hour"),
+        ("0 3 15W * *", 4..<7, "valid day"), ("@every 7m", 7..<9, "does not divide"),
         ("0 0 12 ? * 2-6", 11..<14, "ambiguous"), ("0 12 * * ? 2031", 11..<15, "year"),
-        ("H 3 * * *", 0..<1, "no minute"),
-        ("0 3 * * mon#6", 12..<13, "1 to 5"), ("0 3 * * * /usr/bin/backup", 10..<25, "no weekday"),
-        ("0 003 * * *", 2..<5, "no hour"), ("１ 3 * * *", 0..<3, "no minute"),
+        ("H 3 * * *", 0..<1, "valid minute"),
+        ("0 3 * * mon#6", 12..<13, "1 to 5"), ("0 3 * * * /usr/bin/backup", 10..<25, "valid weekday"),
+        ("0 003 * * *", 2..<5, "valid hour"), ("１ 3 * * *", 0..<3, "valid minute"),
     ])
     func `a mistake is named at its place`(text: String, place: Range<Int>, words: String) {
         do throws(CronSchedule.ParseError) {

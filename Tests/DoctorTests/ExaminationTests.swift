@@ -39,7 +39,7 @@ import Testing
         let finding = self.store(
             .refused("/var/lib/selfheal is writable by other users; run: chmod 700 '/var/lib/selfheal'")
         )
-        #expect(finding.findings[0].says == "others may write in /var/lib/selfheal")
+        #expect(finding.findings[0].says == "/var/lib/selfheal is writable by other users")
         #expect(finding.findings[0].cure == "run: chmod 700 '/var/lib/selfheal'")
     }
 

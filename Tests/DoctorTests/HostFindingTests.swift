@@ -51,8 +51,8 @@ import Testing
                 Finding(
                     "zk1",
                     .wrong,
-                    "zk1 (10.0.0.1:22) presented a host key",
-                    cure: "verify the new key on its console"
+                    "zk1 (10.0.0.1:22) presented another host key",
+                    cure: "compare with its console"
                 )
             ]
         )

@@ -186,7 +186,7 @@ import Testing
         let error = await #expect(throws: HTTPServerError.self) {
             try await HTTPServer.start(address: "localhost", port: 0) { _ in HTTPAnswer(200, "") }
         }
-        #expect(error?.description.contains("no address") == true)
+        #expect(error?.description.contains("not an IP address") == true)
         await served.server.stop()
     }
 }

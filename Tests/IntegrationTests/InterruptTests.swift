@@ -59,7 +59,7 @@ extension IntegrationTests {
                 """
             )
             let engine = try Running(["run", runbook, "--config", configuration])
-            try await engine.says("never waits")
+            try await engine.says("never is waiting")
             engine.signal(SIGINT)
             let end = try await engine.end()
             #expect(end.status == 1, "\(end)")

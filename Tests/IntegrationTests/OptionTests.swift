@@ -47,7 +47,7 @@ import Testing
         let above = try await Selfheal.run(words + ["--param", "least=-1"])
         #expect(above.status == 1, "\(above)")
         let strange = try await Selfheal.run(words + ["--setting", "mots=1"])
-        #expect(strange.status == 2 && strange.complaint.contains("it has most"), "\(strange)")
+        #expect(strange.status == 2 && strange.complaint.contains("available: most"), "\(strange)")
         let wrong = try await Selfheal.run(words + ["--setting", "most=many"])
         #expect(wrong.status == 2 && wrong.complaint.contains("a whole number"), "\(wrong)")
     }

@@ -14,7 +14,7 @@ extension IntegrationTests {
             #expect(demo.complaint.contains("healthy: one leader, 3 of 3 serving"))
             #expect(demo.output.contains("succeeded"))
             // Nobody told the daemon: it saw a node go, and somebody let the run begin.
-            #expect(demo.complaint.contains("is down") && demo.complaint.contains("begins: 'size(ensemble"))
+            #expect(demo.complaint.contains("is down") && demo.complaint.contains("started: 'size(ensemble"))
             #expect(demo.complaint.contains("may_it_start succeeded"))
             // Whoever is asked, or reads along, hears what is wrong.
             #expect(demo.complaint.contains("Not serving: zk1, zk2, zk3."))

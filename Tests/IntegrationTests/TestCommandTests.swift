@@ -65,7 +65,7 @@ extension IntegrationTests {
                 let none = try await Selfheal.run("test", folder)
                 #expect(none.status == 2 && none.complaint.contains("no '*.test.yaml'"), "\(none)")
                 let beside = try await Selfheal.run("test", "\(folder)/pause.yaml")
-                #expect(beside.status == 2 && beside.complaint.contains("pause.test.yaml' beside it"), "\(beside)")
+                #expect(beside.status == 2 && beside.complaint.contains("pause.test.yaml' next to it"), "\(beside)")
                 let missing = try await Selfheal.run("test", "\(folder)/other.test.yaml")
                 #expect(missing.status == 2 && missing.complaint.contains("cannot be read"), "\(missing)")
                 let text = Self.tests("succeeded").replacing("pause.yaml", with: "puase.yaml")

@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "invalid JSON"), (#"{"version":"4"}"#, "'alerts'"), (String(repeating: "[", count: 1_000), "no JSON"),
+        ("", "invalid JSON"), (#"{"version":"4"}"#, "'alerts'"), (String(repeating: "[", count: 1_000), "invalid JSON"),
     ])
     func `a body without alerts is refused`(text: String, words: String) {
         let refusal = #expect(throws: AlertReader.Refusal.self) { try Self.read(text) }

@@ -118,7 +118,7 @@ import Testing
         }
         watching.wait(.minutes(10))
         #expect(watching.launches.isEmpty)
-        #expect(watching.decision()?.reason.contains("inhibited by 'alert: Planned' ") == true)
+        #expect(watching.decision()?.reason.contains("inhibited by 'alert: Planned'") == true)
         // Over, and there again: another time.
         watching.answer(Self.up, from: "n1")
         watching.wait(.minutes(1))

@@ -77,10 +77,12 @@ import Testing
         watching.answer(Self.down, from: "n3")
         watching.wait(.minutes(3))
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n2"), .string("n3")])
-        #expect(watching.notes.contains(.cleared(watching.run(1), "its condition is no longer true of that")))
+        #expect(
+            watching.notes.contains(.cleared(watching.run(1), "its condition is no longer true for these parameters"))
+        )
         watching.end(1)
         watching.wait(.minutes(3))
-        #expect(!watching.told.contains { $0.contains("still holds") })
+        #expect(!watching.told.contains { $0.contains("until the trigger has cleared") })
     }
 
     @Test(arguments: [("n2", 0), ("n3", 1)])

@@ -63,7 +63,7 @@ import Testing
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: nil)
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
-        #expect(watching.decision()?.reason.contains("could not be determined: timed out") == true)
+        #expect(watching.decision()?.reason.contains("is unknown: timed out") == true)
     }
 
     @Test func `a runbook that was not rehearsed well asks first, and says why`() throws {

@@ -136,7 +136,7 @@ import Testing
         )
         next.wait(.minutes(30))
         #expect(next.launches.isEmpty)
-        #expect(next.told.contains { $0.contains("still holds") } == (outcome == .succeeded))
+        #expect(next.told.contains { $0.contains("until the trigger has cleared") } == (outcome == .succeeded))
     }
 
     @Test(arguments: [(Milliseconds.minutes(1), 1), (.minutes(61), 0)])
@@ -169,7 +169,7 @@ import Testing
         var watching = Watching([try Self.plan("approve")], alerts: [Self.alert(1)])
         watching.reconfigure([])
         var machine = watching.machine
-        #expect(machine.admit("run-1")?.contains("not watched") == true)
+        #expect(machine.admit("run-1")?.contains("no longer loaded") == true)
     }
 
     @Test func `another label on some node does not make one failure two`() throws {
@@ -429,6 +429,6 @@ import Testing
         watching.answer(down, from: "n1")
         watching.wait(.minutes(5))
         #expect(watching.launches.count == (between == "recovery" ? 2 : 1))
-        #expect(watching.told.contains { $0.contains("still holds") } || between == "recovery")
+        #expect(watching.told.contains { $0.contains("until the trigger has cleared") } || between == "recovery")
     }
 }

@@ -39,7 +39,7 @@ import Testing
         #expect(watching.decision()?.kind == .held)
         let text = "maintenance window until 1970-01-01 03:00 (UTC), "
         #expect(watching.decision()?.reason.contains(text) == true)
-        #expect(watching.decision()?.reason.hasSuffix(" more: new kernels") == true)
+        #expect(watching.decision()?.reason.hasSuffix(" left: new kernels") == true)
         #expect(watching.told.count == 1)
         watching.wait(.minutes(61))
         #expect(watching.launches.count == 1)
@@ -201,7 +201,7 @@ import Testing
         watching.send(.clockWasSet(ahead: .minutes(90), at: watching.now))
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(29))
-        #expect(watching.launches.isEmpty && watching.told.first?.contains("set ahead by 1h30m") == true)
+        #expect(watching.launches.isEmpty && watching.told.first?.contains("set forward by 1h30m") == true)
         watching.wait(.minutes(2))
         #expect(watching.launches.count == 1)
     }

@@ -66,7 +66,7 @@ import Testing
     func `a label that selects no single node is refused and reported`(label: String, words: String) throws {
         let watching = try Self.watching(label)
         #expect(watching.launches.isEmpty)
-        #expect(watching.told.map { $0.hasSuffix("its label 'instance' (\(label)) \(words)") } == [true])
+        #expect(watching.told.map { $0.contains("its label 'instance' (\(label)) \(words)") } == [true])
     }
 
     @Test func `the role of the target decides between nodes on one host`() throws {

@@ -130,7 +130,7 @@ import Testing
         watching.send(.runEnded("old", .succeeded, at: watching.now))
         watching.wait(.minutes(30))
         #expect(watching.launches.isEmpty)
-        #expect(watching.told.contains { $0.contains("still holds") })
+        #expect(watching.told.contains { $0.contains("until the trigger has cleared") })
     }
 
     @Test func `one that was over in between is another matter`() throws {

@@ -48,7 +48,7 @@ import Testing
             text.hasPrefix("These runbooks cannot start because their triggers cannot be evaluated: 'one' ("),
             "\(text)"
         )
-        #expect(text.contains("'two' (whether ") && text.contains("timed out"), "\(text)")
+        #expect(text.contains("'two' (") && text.contains("timed out"), "\(text)")
         watching.wait(.minutes(60))
         #expect(watching.told.count == 1)
         watching.answer(Self.up, from: "n2", "n3")
@@ -118,12 +118,12 @@ import Testing
             watching.end(2 * number)
         }
         #expect(watching.launches.count == 60)
-        #expect(watching.told.count { $0.hasPrefix("'alerting' waits") } == 1)
+        #expect(watching.told.count { $0.hasPrefix("'alerting' is delayed") } == 1)
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
         watching.end(61)
         watching.wait(.minutes(2))
-        #expect(watching.told.contains { $0.contains("still holds") }, "\(watching.told)")
+        #expect(watching.told.contains { $0.contains("until the trigger has cleared") }, "\(watching.told)")
     }
 
     @Test func `what is left out is in the log`() throws {

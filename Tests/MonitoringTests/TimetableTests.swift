@@ -224,6 +224,6 @@ import Testing
         let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(10))
         watching.send(.clockWasSet(ahead: .minutes(600), at: watching.now))
-        #expect(watching.launches.isEmpty && watching.machine.outlook(of: "tidy")?.contains("came 1 time") == true)
+        #expect(watching.launches.isEmpty && watching.machine.outlook(of: "tidy")?.contains("was due 1 time") == true)
     }
 }

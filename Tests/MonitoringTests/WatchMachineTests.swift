@@ -232,7 +232,7 @@ import Testing
         #expect(watching.launches[0].plan[Plan.main].states.first?.step == "done")
         #expect(watching.launches[1].plan[Plan.main].states.first?.step == "may_it_start")
         #expect(watching.decision()?.kind == .refused)
-        #expect(watching.decision()?.reason.contains("it has started 2 times within 1h (run-1, run-2)") == true)
+        #expect(watching.decision()?.reason.contains("started 2 times within 1h (run-1, run-2)") == true)
     }
 
     @Test func `the runs of an earlier life count`() throws {
@@ -318,7 +318,7 @@ import Testing
         watching.end(1, .succeeded)
         watching.wait(.minutes(30))
         #expect(watching.launches.count == 1)
-        #expect(watching.told.filter { $0.contains("still holds") }.count == 1)
+        #expect(watching.told.filter { $0.contains("until the trigger has cleared") }.count == 1)
         #expect(
             watching.decision()?.reason.hasSuffix("the runbook will not start again until the trigger has cleared")
                 == true
@@ -354,7 +354,7 @@ import Testing
         watching.wait(.seconds(25))
         #expect(watching.decision()?.kind == .held)
         watching.wait(.minutes(1))
-        #expect(!watching.told.contains { $0.contains("still holds") })
+        #expect(!watching.told.contains { $0.contains("until the trigger has cleared") })
     }
 
     // A condition over many nodes is not worked out with each look, and the last of them may be the one that matters.

@@ -250,7 +250,9 @@ import Testing
             let report = try await Self.deliver(by: hook, with: transfer)
             #expect(report.attempts == 1)
             guard case .failed(let message) = report.outcome else { return #expect(Bool(false)) }
-            #expect(message.hasPrefix("http://127.0.0.1:\(server.port) answered \(status) ('bad <secret> [2J'); "))
+            #expect(
+                message.hasPrefix("http://127.0.0.1:\(server.port) responded with \(status) ('bad <secret> [2J'); ")
+            )
             for secret in ["hunter2", "T0KEN", "s3cret"] { #expect(!String(reflecting: report).contains(secret)) }
         }
     }
@@ -351,7 +353,9 @@ import Testing
         #expect(invalid?.problems.map(\.channel) == ["a", "b", "c", "d", "e", "f", "g", "h", "i", "j"])
         let text = String(describing: try #require(invalid))
         #expect(text.contains("channel 'c': recipient 2 is not an address"))
-        #expect(text.contains("channel 'e': the mail for smtp://mail.example.org cannot be sent: user and password"))
+        #expect(
+            text.contains("channel 'e': the mail for smtp://mail.example.org cannot be sent: the user and password")
+        )
         for secret in ["hunter2", "T0KEN"] { #expect(!text.contains(secret)) }
     }
 }

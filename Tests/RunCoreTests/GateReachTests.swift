@@ -66,7 +66,7 @@ import Testing
         let look = "  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"
         let targets = "steps.look.results.filter(r, !r.open).map(r, r.target)"
         var run = try Transcript(Self.text(targets, between: look))
-        let line = "touch: changes what 'look' finds"
+        let line = "touch: changes the nodes found by 'look'"
         #expect(try run.start() == ["ask ask 1: May I?\nDetermined later:\n  \(line)"])
         try run.vote("lin")
         try run.probed(["zk1": ["open": .bool(true)], "zk2": ["open": .bool(true)], "zk3": ["open": .bool(false)]])
@@ -96,7 +96,7 @@ import Testing
         var run = try Transcript(runbook(steps))
         let lines = [
             "Affected hosts include:", "  tidy_up: changes b1, b2, if 'steps.drain.succeeded'", "Determined later:",
-            "  touch: changes what 'look' finds",
+            "  touch: changes the nodes found by 'look'",
         ]
         let asked = try run.start()
         #expect(asked == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])

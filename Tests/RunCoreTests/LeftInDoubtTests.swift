@@ -48,7 +48,7 @@ import Testing
     @Test func `the reason names every host that is in doubt`() throws {
         let run = try self.cancelled()
         let reason = try #require(run.finish?.reason)
-        #expect(reason.contains("zk1: it leaves no receipt; zk2: it leaves no receipt"))
+        #expect(reason.contains("zk1: the command leaves no receipt; zk2: the command leaves no receipt"))
     }
 
     @Test func `a run that came out well after all has left nothing`() throws {

@@ -113,7 +113,7 @@ import Testing
         at gate: StepKey,
         by person: String
     ) throws {
-        let isolated = try result.entry(.fault, "cut off").at
+        let isolated = try result.entry(.fault, "disconnected").at
         let asked = try result.entry(.gate, "waiting for 1 approval")
         let granted = try result.entry(.gate, "granted by \(person)")
         #expect(asked.step == gate && granted.step == gate)

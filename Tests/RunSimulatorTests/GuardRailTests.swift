@@ -114,7 +114,7 @@ import Testing
         )
         let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil)
-        #expect(try result.entry(.trigger, "does not start").text.contains("is configured; add "))
+        #expect(try result.entry(.trigger, "not started").text.contains("is configured; add "))
     }
 
     @Test func `above the panic threshold a runbook for single failures waits`() throws {
@@ -130,7 +130,7 @@ import Testing
         )
         let result = try #require(Simulation.run(plan, in: scenario, seed: 1).result)
         #expect(result.outcome == nil && result.commands == [])
-        #expect(try result.entry(.trigger, "waits: ").text.contains("3 of its 5 nodes are down"))
+        #expect(try result.entry(.trigger, "delayed: ").text.contains("3 of its 5 nodes are down"))
         #expect(try result.entry(.notice, "is delayed").text.contains("panic threshold of 50 %"))
     }
 
@@ -165,7 +165,7 @@ import Testing
             watch: { ask: { from: [role:sre] }, cooldown: 30m, afterwards: 1h }
             """
         )
-        let waiting = try result.entry(.trigger, "waits: ")
+        let waiting = try result.entry(.trigger, "delayed: ")
         #expect(waiting.text.contains("its cooldown of 30m"), "\(waiting.text)")
         let second = try result.entry(.trigger, "if approved")
         let end = try result.entry(.end, "succeeded")
@@ -179,7 +179,7 @@ import Testing
         )
         #expect(result.outcome == .succeeded && result.isWell, "\(result.text)")
         #expect(result.path.filter { $0 == "may_it_start" || $0 == "done" }.count == 4, "\(result.path)")
-        let rests = try result.entry(.trigger, "waits: ")
+        let rests = try result.entry(.trigger, "delayed: ")
         #expect(rests.text.contains("its cooldown of 30m"), "\(rests.text)")
         let ends = result.timeline.filter { $0.kind == .end }.map(\.at)
         let starts = result.timeline.filter { $0.text == "fired: zookeeper_quorum_loss starts if approved" }

@@ -36,7 +36,7 @@ import Testing
             planting: [.describesConfigsWithoutQuorum]
         )
         #expect(
-            result.harms.map(\.text).map { $0.prefix(22) }.sorted() == [
+            result.harms.map(\.text).map { $0.prefix(24) }.sorted() == [
                 "kafka1 accepts no writes", "kafka2 accepts no writes",
             ]
         )

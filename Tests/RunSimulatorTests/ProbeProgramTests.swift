@@ -35,7 +35,13 @@ import Testing
     }
 
     static let cases: [Case] = [
-        .looks("under_replicated_partitions", "missed-by-all", complaints, 0, says: "missed by 2 of 2 partitions\n2"),
+        .looks(
+            "under_replicated_partitions",
+            "missed-by-all",
+            complaints,
+            0,
+            says: "out of sync in 2 of 2 partitions\n2"
+        ),
         .looks("under_replicated_partitions", "missed-by-all", complaints + "\\n\\tReplicas: 1,3\\tIsr: 1", 1),
         .looks("under_replicated_partitions", "missed-by-all", complaints + "\\nLeader: none Replicas: 2 Isr: 2", 4),
         .looks("under_replicated_partitions", "missed-by-all", "", 3),

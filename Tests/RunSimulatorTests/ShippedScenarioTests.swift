@@ -23,7 +23,9 @@ import Testing
         #expect(try time(.trigger, "fired").isAbout(seconds: 60))
         #expect(try result.moment(of: "recover_brokers[0]/start_broker").isAbout(seconds: 90))
         let validated = try #require(
-            result.timeline.last { $0.step == "recover_brokers[0]/broker_catches_up" && $0.text.hasPrefix("holds") }
+            result.timeline.last {
+                $0.step == "recover_brokers[0]/broker_catches_up" && $0.text.hasPrefix("condition met")
+            }
         )
         #expect(validated.at.elapsed(since: Instant(milliseconds: 0)).isAbout(seconds: 300))
         #expect(try result.moment(of: "recover_brokers[1]/start_broker").isAbout(seconds: 420))

@@ -108,7 +108,7 @@ import Testing
         }
         let svg = SimulationStatistics.svg([statistics])
         #expect(svg.hasPrefix("<svg xmlns=\"http://www.w3.org/2000/svg\"") && svg.hasSuffix("</svg>\n"))
-        #expect(svg.contains("mend &amp; end in a &lt;storm&gt;, 100 rehearsals"))
+        #expect(svg.contains("mend &amp; end in a &lt;storm&gt;, 100 simulations"))
         #expect(svg.contains(">P50 50s<") && svg.contains(">P95 1m35s<") && svg.contains(">P99 1m39s<"))
         #expect(svg.components(separatedBy: "<title>").count - 1 > 20)
         let none = SimulationStatistics.svg([SimulationStatistics(scenario: "s", runbook: "r")])

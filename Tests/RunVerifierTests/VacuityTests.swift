@@ -57,7 +57,7 @@ import Testing
     // Goal: a shipped runbook whose targets a program names is proved in earnest.
     // Method: go on where people said no, and expect the way on which they did.
     @Test func `a mistake behind what a program prints is found`() throws {
-        let old = "    if_failed: hand_over\n  # The answer may have taken"
+        let old = "    if_failed: hand_over\n  # The approval can take"
         let original = try Prover.shipped("under_replicated_partitions")
         try #require(original.contains(old), "the runbook has changed: plant the mistake anew")
         let prover = Prover(faults: 1, nodes: ["ensemble": 1, "controllers": 1])

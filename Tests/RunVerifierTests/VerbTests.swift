@@ -234,11 +234,11 @@ import Testing
             prover.parameters["gentle"] = gentle.map { .bool($0) }
             return try prover.report(on: text).text(of: Prover.plan(text), took: .seconds(1))
         }
-        #expect(try shown(text).contains("· every step can be reached, but for 'other' (line 8)"))
-        #expect(try shown(text, gentle: false).contains("· every step can be reached, but for 'one' (line 7)"))
+        #expect(try shown(text).contains("· every step can be reached, except for 'other' (line 8)"))
+        #expect(try shown(text, gentle: false).contains("· every step can be reached, except for 'one' (line 7)"))
         let looked = text.replacing("parameters.gentle", with: "1 < 2")
         // A way out may be for trouble that the pretend cluster does not have; a look that nobody comes to has no excuse.
-        #expect(try shown(looked).contains("· every step can be reached, but for 'other' (line 8)"))
+        #expect(try shown(looked).contains("· every step can be reached, except for 'other' (line 8)"))
         let looking = looked.replacing("other, finish: { outcome: not_needed }", with: "other, pause: 1s")
         #expect(try shown(looking).contains("✗ every step can be reached\n    ✗ no path reaches 'other' (line 8)"))
         #expect(

@@ -374,7 +374,7 @@ import Testing
         expectProblem(
             451,
             "'ask' may take 2h, but the deadline of the run is 30m",
-            help: "shorten the pause, or raise 'within'",
+            help: "lower the timeout, or raise the deadline",
             severity: .warning,
             note: "the deadline of the run is here",
             in: runbook(gate, head: "deadline: ❷30m❷")

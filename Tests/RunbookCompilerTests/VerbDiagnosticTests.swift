@@ -75,7 +75,7 @@ import Testing
         expectProblem(
             221,
             "a local command cannot have targets",
-            help: "take one of them out",
+            help: "remove one of them",
             note: "this makes the command local",
             in: runbook("  - id: act\n    run: { local: ❷true❷, targets: ❶ensemble❶, command: [ls], effect: reads }")
         )
@@ -374,7 +374,7 @@ import Testing
         expectProblem(
             233,
             "a command with 'repeat: never' cannot be retried",
-            help: "take one of them out",
+            help: "remove one of them",
             note: "this forbids repeating it",
             in: runbook(
                 """

@@ -99,7 +99,7 @@ import Testing
         expectProblem(
             453,
             "'pace' is never 'gentle'",
-            help: "use one of 'slow', 'fast'",
+            help: "its possible values are 'slow', 'fast'",
             severity: .warning,
             in: Self.decide("parameters.pace != '❶gentle❶'")
         )

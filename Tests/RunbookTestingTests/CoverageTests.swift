@@ -62,7 +62,7 @@ import Testing
                 "17 serves, succeeded → the next element", "17 serves, timed_out → the iteration fails",
                 "20 may_i, granted → turn", "20 may_i, denied → tell", "20 may_i, unanswered → the run fails",
                 "23 turn, when 1 → tell", "23 turn, otherwise → done",
-                "28 tell, told → done", "30 done, finished → the run succeeds",
+                "28 tell, told → done", "30 done, finished → the run ends as succeeded",
                 "33 alas, told → the end of the list",
             ]
         )

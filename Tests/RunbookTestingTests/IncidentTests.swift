@@ -14,13 +14,16 @@ import Testing
 @Suite struct IncidentTests {
     private static let folder = "examples/incidents"
 
-    static let names: [String] = {
+    private static let files: [String] = {
         let path = Tried.repository.appending(path: folder).path()
         let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
         // Symbolic links are the old names of renamed incidents.
         return files.filter { (try? FileManager.default.destinationOfSymbolicLink(atPath: "\(path)/\($0)")) == nil }
-            .filter { $0.hasSuffix(".scenario.yaml") }.map { String($0.dropLast(".scenario.yaml".count)) }.sorted()
+            .sorted()
     }()
+
+    static let names = files.filter { $0.hasSuffix(".scenario.yaml") }
+        .map { String($0.dropLast(".scenario.yaml".count)) }.sorted()
 
     private static func incident(_ name: String, seed: UInt64 = 1) throws -> Incident {
         let path = "\(self.folder)/\(name).scenario.yaml"
@@ -41,11 +44,8 @@ import Testing
 
     @Test func `there are incidents, each with a runbook that was not guarded`() throws {
         #expect(Self.names.count >= 16)
-        let files = try FileManager.default.contentsOfDirectory(
-            atPath: Tried.repository.appending(path: Self.folder).path()
-        )
         let expected = Self.names.flatMap { ["\($0).scenario.yaml", "\($0).yaml"] }
-        #expect(files.filter { $0.hasSuffix(".yaml") }.sorted() == expected.sorted())
+        #expect(Self.files.filter { $0.hasSuffix(".yaml") } == expected.sorted())
     }
 
     // Goal: ours does no harm in any of the worlds, whatever lengths are drawn, and does not do what the other did.

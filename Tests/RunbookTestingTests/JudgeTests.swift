@@ -33,7 +33,7 @@ import Testing
         "path: [look, ...]",
         "avoids: [hand_over, not_needed]", "commands: [{ zk3: start zookeeper }]",
         "commands: [..., \"zk3: start zookeeper\"]",
-        "notices: [{ to: oncall, severity: info, says: serve again }]", "notices: [All members of practice]",
+        "notices: [{ to: oncall, severity: info, says: serving again }]", "notices: [All members of practice]",
         "ends_within: 3m", "ends_after: 2m", "outcome: succeeded, reason: ''",
     ])
     func `what is so is expected rightly`(expectation: String) throws {

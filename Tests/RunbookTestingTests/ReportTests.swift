@@ -37,7 +37,7 @@ import Testing
                       runbook.test.yaml:12: path: expected the step 'start_each', but found 'hand_over'
                       runbook.test.yaml:12: commands: expected the command 'zk3: start zookeeper', but found nothing more
 
-                        expected             │ happened
+                        expected             │ actual
                       = look                 │ T+10s        look
                       = is_any_down          │ T+10s10ms    is_any_down
                       = may_i                │ T+10s10ms    may_i

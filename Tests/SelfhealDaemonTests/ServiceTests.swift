@@ -235,7 +235,7 @@ import Testing
         service.change {
             (try Service.configuration(folder, watch: "cooldown: 1m"), [try Service.runbook(folder, named: "other")])
         }
-        #expect(try await service.logs("configuration").contains("may start: other"))
+        #expect(try await service.logs("configuration").contains("watched runbooks: other"))
         #expect(service.engine.configuration.watch.cooldown == .minutes(1))
         // It is another runbook, so the same alert is new to it.
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"]))
