@@ -219,25 +219,25 @@ struct Mistake: Sendable, CustomTestStringConvertible {
             "quorum(numbers)",
             at: "numbers",
             "'quorum' cannot be applied to (list(int))",
-            help: "there is quorum(list(node)) -> int"
+            help: "available: quorum(list(node)) -> int"
         ),
         Mistake(
             "text.startsWith(1)",
             at: "1",
             "'startsWith' cannot be applied to (int)",
-            help: "there is string.startsWith(string) -> bool"
+            help: "available: string.startsWith(string) -> bool"
         ),
         Mistake(
             "count.startsWith('a')",
             at: "startsWith",
             "'startsWith' cannot be called on int",
-            help: "there is string.startsWith(string) -> bool"
+            help: "available: string.startsWith(string) -> bool"
         ),
         Mistake(
             "[node].sort()",
             at: "sort",
             "'sort' cannot be called on list(node)",
-            help: "there is list(O).sort() -> list(O)"
+            help: "available: list(O).sort() -> list(O)"
         ),
         Mistake("'a' + 1", at: "'a' + 1", "'+' cannot be applied to string and int", help: "convert it with string(…)"),
         Mistake(

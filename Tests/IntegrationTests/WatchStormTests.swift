@@ -315,7 +315,7 @@ extension IntegrationTests {
             try await daemon.writes("more than half of the nodes are reachable again")
             #expect(!daemon.output.contains("' started: "), "\(daemon.output)")
             try await self.heard("are reachable again")
-            #expect(self.notices.count { $0.contains("is unreachable") } == 1, "\(self.notices)")
+            #expect(self.notices.count { $0.contains("nodes are unreachable") } == 1, "\(self.notices)")
             #expect(self.notices.count == 2, "\(self.notices)")
             daemon.signal(SIGKILL)
             _ = try await daemon.end()

@@ -28,7 +28,7 @@ import Testing
         let doubt = try #require(await error)
         #expect(doubt.code == .connectionLost)
         #expect(doubt.commandMayHaveStarted)
-        #expect(doubt.message.contains("silent"))
+        #expect(doubt.message.contains("did not respond"))
         #expect(ContinuousClock.now - start < .seconds(30))
     }
 
