@@ -16,11 +16,12 @@ import RunbookYAML
 import Glibc
 #endif
 
-/// What an author waits for: a check of a whole runbook, and the answer to a key press in an editor.
+/// Measures authoring latency: checking a whole runbook, and responding to a key press in an editor.
 ///
-/// `check FILE ROUNDS` and `press FILE ROUNDS` print one JSON line with the median and the worst CPU time in milliseconds, `phases FILE ROUNDS`
-/// one with what each phase of a check takes, in microseconds for each step. `stdio FILE ROUNDS SELFHEAL` presses keys in front of the real
-/// `selfheal lsp`, through pipes, and prints the time until the editor has the diagnostics, with the CPU time of the server.
+/// `check FILE ROUNDS` and `press FILE ROUNDS` print one JSON line with the median and worst CPU time in milliseconds.
+/// `phases FILE ROUNDS` prints the time of each phase of a check, in microseconds per step. `stdio FILE ROUNDS
+/// SELFHEAL` sends key presses to the real `selfheal lsp` through pipes, and prints the time until the editor has the
+/// diagnostics, with the server's CPU time.
 @main enum AuthoringBenchmark {
     static func main() throws {
         let words = Array(CommandLine.arguments.dropFirst())
@@ -46,7 +47,7 @@ import Glibc
         )
     }
 
-    /// From bytes to diagnostics and plan.
+    /// Measures a check from bytes to diagnostics and plan.
     private static func check(_ bytes: [UInt8], _ rounds: Int) -> [Double] {
         (0..<rounds).map { _ in
             self.milliseconds {
@@ -56,7 +57,7 @@ import Glibc
         }
     }
 
-    /// What each phase takes by itself, and what is left of the whole: merging, sorting, and taking everything apart.
+    /// Measures each phase separately, and the remainder: merging, sorting and deallocation.
     private static func phases(_ bytes: [UInt8], _ rounds: Int, steps: Int) {
         var times: [String: [Double]] = [:]
         for _ in 0..<rounds {
@@ -76,7 +77,7 @@ import Glibc
             let whole = self.check(bytes, 1)[0]
             let checked = CheckedRunbook(YAMLDocument.parse(path: "runbook.yaml", bytes: bytes))
             let renderer = DiagnosticRenderer(files: [checked.file])
-            // Beside the whole: what a person reads of it.
+            // Rendering the diagnostics is measured separately from the total.
             let shown = self.milliseconds { precondition(renderer.render(checked.diagnostics).utf8.count >= 0) }
             let rest = whole - yaml - shape - meaning
             for (name, time) in [
@@ -93,7 +94,7 @@ import Glibc
         print("{\"phases\": \(steps), \(figures.joined(separator: ", "))}")
     }
 
-    /// From the message of an editor to the diagnostics that it is told.
+    /// Measures the time from an editor's message to the published diagnostics.
     private static func press(_ bytes: [UInt8], _ rounds: Int) throws -> [Double] {
         let languages = EditorLanguages(runbook: RunbookGrammar(.runbook))
         var server = LanguageServer(
@@ -127,7 +128,7 @@ import Glibc
         }
     }
 
-    /// The same through the program's standard input and output.
+    /// Measures a key press through the program's standard input and output.
     private static func pressThroughPipe(_ path: String, _ rounds: Int, program: String) throws {
         let text = try String(contentsOf: URL(filePath: path), encoding: .utf8)
         let steps = text.components(separatedBy: "\n  - id: ").count - 1

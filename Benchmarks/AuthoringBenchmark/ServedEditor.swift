@@ -9,12 +9,12 @@ import RunVocabulary
 import Glibc
 #endif
 
-/// An editor in front of the real `selfheal lsp`, through two pipes.
+/// A simulated editor connected to the real `selfheal lsp` through two pipes.
 final class ServedEditor {
     struct Press {
-        /// From the message to the last byte of the diagnostics, in milliseconds.
+        /// The time from the message to the last byte of the diagnostics, in milliseconds.
         let wall: Double
-        /// What the server's process used of the processors meanwhile.
+        /// The CPU time that the server used in that period.
         let cpu: Double
     }
 
@@ -47,7 +47,7 @@ final class ServedEditor {
         _ = try self.receive(Self.isDiagnostics)
     }
 
-    /// Types one character at the beginning of a line, and waits for what the editor is told.
+    /// Types one character at the start of a line, and waits for the diagnostics.
     func press(_ text: String, line: Int) throws -> Press {
         self.version += 1
         let place: JSON = ["line": .int(Int64(line)), "character": 0]
@@ -69,7 +69,7 @@ final class ServedEditor {
         return Press(wall: wall, cpu: try self.cpuMilliseconds() - cpu)
     }
 
-    /// Ends the server as an editor does.
+    /// Shuts down the server as an editor would.
     func close() throws {
         try self.send(["jsonrpc": "2.0", "id": 2, "method": "shutdown"])
         _ = try self.receive { $0["id"]?.intValue == 2 }
@@ -80,7 +80,7 @@ final class ServedEditor {
         }
     }
 
-    // MARK: The wire
+    // MARK: Wire protocol
 
     private static func isDiagnostics(_ message: JSON) -> Bool {
         message["method"]?.stringValue == "textDocument/publishDiagnostics"
@@ -90,7 +90,7 @@ final class ServedEditor {
         try self.input.fileHandleForWriting.write(contentsOf: Data(MessageFraming.frame(message)))
     }
 
-    /// The next message of the wanted kind; the others are dropped.
+    /// Returns the next message that matches, and drops the others.
     private func receive(_ isWanted: (JSON) -> Bool) throws -> JSON {
         while true {
             while !self.waiting.isEmpty {

@@ -11,11 +11,12 @@ import RunbookCompiler
 import Glibc
 #endif
 
-/// One JSON line for each question.
+/// Measures the model checker and prints one JSON line per command.
 ///
-/// - `check BROKERS EPOCHS FAULTS CRASHES`: the lease protocol, explored breadth first;
-/// - `drive RUNBOOK STEPS`: the machine of a runbook given event after event, with no step looked up;
-/// - `prove RUNBOOK FAULTS LIES CRASHES STATES MEGABYTES`: a runbook, explored as far as states and memory go, with the steps where most states are.
+/// - `check BROKERS EPOCHS FAULTS CRASHES`: explores the lease protocol breadth first.
+/// - `drive RUNBOOK STEPS`: feeds events to a runbook's state machine, without cached transitions.
+/// - `prove RUNBOOK FAULTS LIES CRASHES STATES MEGABYTES`: explores a runbook up to the state and memory limits, and
+///   lists the steps with the most states.
 @main enum CheckerBenchmark {
     static func main() {
         let words = Array(CommandLine.arguments.dropFirst())
@@ -142,7 +143,9 @@ import Glibc
     }
 }
 
-/// Breadth first, a few states at a time: where their successors belong is fetched together, and each is added in its turn.
+/// A breadth-first search that expands states in small batches.
+///
+/// The table slots of their successors are prefetched together, and the successors are then inserted in order.
 private struct LeaseSearch {
     private let model: LeaseModel
     private(set) var store = StateStore<LeaseModel.State>()
@@ -150,7 +153,7 @@ private struct LeaseSearch {
     private var nexts: ContiguousArray<LeaseModel.State> = []
     private var parents: ContiguousArray<Int> = []
 
-    /// As many states are expanded together.
+    /// The number of states expanded in one batch.
     private static let width = 8
 
     init(_ model: LeaseModel) {

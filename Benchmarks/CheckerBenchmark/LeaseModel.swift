@@ -3,7 +3,9 @@
 
 import RunVerifier
 
-/// Two healers share brokers through a lease with epochs, and brokers fence by epoch: one word per state.
+/// A model in which two healers share brokers through a lease with epochs, and brokers fence by epoch.
+///
+/// Each state fits in one word.
 struct LeaseModel {
     let brokers: Int
     let epochs: UInt64
@@ -44,7 +46,8 @@ struct LeaseModel {
     }
 
     private static let nobody: UInt64 = 2
-    // Bits: five for each of four brokers, thirteen for each of two healers, then the lease and what was spent.
+    // Bit layout: five for each of four brokers, thirteen for each of two healers, then the lease and the spent
+    // budgets.
     private static let lease = 46
     private static let spent = 51
 
@@ -54,7 +57,7 @@ struct LeaseModel {
         return state
     }
 
-    /// Calls `body` with each state that can come next.
+    /// Calls `body` with each successor state.
     @inline(__always) func eachNext(_ state: State, _ body: (State) -> Void) {
         for healer in 0..<2 {
             self.healerMoves(state, healer, body)

@@ -3,9 +3,9 @@
 
 import Glibc
 
-/// Measures the engine itself: the real driver, core and journal, with a world that answers at once.
+/// Measures the engine alone: the real driver, core and journal, with dependencies that respond immediately.
 ///
-/// Each command prints one line of JSON; `scripts/bench` puts them beside a bare baseline of the same minute.
+/// Each command prints one line of JSON. `scripts/bench` compares it with a baseline measured in the same minute.
 @main
 enum EngineBenchmark {
     private static let usage = """
@@ -22,7 +22,9 @@ enum EngineBenchmark {
         The journal is made in FOLDER (default: a folder of its own in the temporary folder) and removed afterwards.
         """
 
-    /// Above this a typing mistake is likelier than a wish.
+    /// The maximum count.
+    ///
+    /// A larger one is probably a typo.
     private static let countLimit = 1_000_000
 
     static func main() async throws {

@@ -16,10 +16,11 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// `true` on many hosts, several times each, with more and more around it: the exchange alone, a receipt, a journaled run.
+/// Runs `true` several times on many hosts, at increasing levels: the SSH exchange alone, with a receipt, and in a
+/// journaled run.
 ///
-/// The hosts work at once, each on one command after the other. Cold, every command has a connection of its own; warm, each host's
-/// connection is made before the time is taken.
+/// Hosts work concurrently, and each runs its commands in sequence. In cold mode every command opens its own
+/// connection. In warm mode each host is connected before timing starts.
 struct FleetBenchmark: Sendable {
     enum Layer: String {
         case exchange
@@ -65,8 +66,8 @@ struct FleetBenchmark: Sendable {
         )
         let begin = Moment.now
         if !self.isCold || self.layer != .exchange {
-            // The folder of receipts is opened once in a host's life, and not what is measured. Not all at once: on one machine a thousand
-            // sshds that begin together keep each other from answering in time.
+            // The receipt directory is opened once per host and is not part of the measurement. Limit the concurrency,
+            // because a thousand sshd processes that start together on one machine time out.
             try await self.onAll(client, atOnce: 64) { node in try await self.once(-1, node, client, runner) }
         }
         let ready = Moment.now
@@ -130,7 +131,7 @@ struct FleetBenchmark: Sendable {
         guard report.ending == .exited(status: 0) else { throw Failure(description: "\(report.ending)") }
     }
 
-    // MARK: Figures
+    // MARK: Results
 
     private func line(_ begin: Moment, _ ready: Moment, _ end: Moment, _ times: [Double]) -> String {
         let count = self.nodes.count * self.repetitions
@@ -153,7 +154,9 @@ struct FleetBenchmark: Sendable {
         return writer.text
     }
 
-    /// In MB; what `getrusage` says includes whoever started us.
+    /// The peak memory in MB.
+    ///
+    /// The value from `getrusage` would include the parent process.
     private static var mostMemory: Double {
         guard let file = fopen("/proc/self/status", "r") else { return 0 }
         defer { fclose(file) }
@@ -173,7 +176,7 @@ struct FleetBenchmark: Sendable {
         let description: String
     }
 
-    /// A host's folder of receipts is the same one for the whole measurement.
+    /// Remembers each host's receipt directory, which stays the same throughout the measurement.
     private final class Memory: IncarnationMemory {
         private let places: Mutex<[String: String]> = Mutex([:])
 
@@ -185,7 +188,8 @@ struct FleetBenchmark: Sendable {
     }
 }
 
-/// Notes how long it takes on a node from one command's start to the next one's: the whole of a step, the journal's flush included.
+/// Records the time between the starts of consecutive commands on a node, which covers a whole step including the
+/// journal flush.
 private final class PacedRunner: CommandRunner {
     private struct State {
         var lastStarts: [NodeName: Double] = [:]
@@ -199,7 +203,9 @@ private final class PacedRunner: CommandRunner {
         self.runner = runner
     }
 
-    /// In seconds; one fewer on each node than it had commands.
+    /// The intervals in seconds.
+    ///
+    /// Each node has one fewer than it had commands.
     var paces: [Double] { self.state.withLock { $0.paces } }
 
     func run(
@@ -227,7 +233,7 @@ private final class PacedRunner: CommandRunner {
     }
 }
 
-/// Time on the wall, and processor time of this process.
+/// The wall-clock time and the CPU time of this process.
 struct Moment {
     let wall: Double
     let cpu: Double
@@ -259,7 +265,7 @@ enum BenchmarkHost {
     }
 }
 
-/// The same commands as the steps of one run, with its journal.
+/// Executes the same commands as the steps of one journaled run.
 struct RunOnFleet {
     let benchmark: FleetBenchmark
     let runner: any CommandRunner

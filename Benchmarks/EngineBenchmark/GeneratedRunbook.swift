@@ -5,9 +5,9 @@ import RunPlan
 import RunbookCompiler
 import RunbookSource
 
-/// Runbooks of any length.
+/// Generates runbooks of any length.
 enum GeneratedRunbook {
-    /// Steps that do nothing, one after the other.
+    /// Returns a runbook of sequential no-op steps.
     static func trivial(steps: Int) -> String {
         var text = self.head("trivial_steps", "Do nothing, many times") + "steps:\n"
         for index in 0..<steps {
@@ -21,7 +21,7 @@ enum GeneratedRunbook {
         return text
     }
 
-    /// Steps that do nothing on every node of a fleet, all at once.
+    /// Returns a runbook of no-op steps that each run concurrently on every node of a fleet.
     static func fleet(steps: Int, atOnce: Int) -> String {
         var text = self.head("fleet", "Do nothing, everywhere") + "targets: { fleet: { role: fleet } }\nsteps:\n"
         for index in 0..<steps {
@@ -35,9 +35,9 @@ enum GeneratedRunbook {
         return text
     }
 
-    /// Steps that say when they start and end, in a file that survives whoever runs them.
+    /// Returns a runbook whose steps record their start and end in a file that outlives the engine.
     ///
-    /// A step that is in doubt is not done again: the run goes on with the next.
+    /// A step that is in doubt is not retried. The run continues with the next step.
     static func ledger(steps: Int, milliseconds: Int) -> String {
         let fraction = String(milliseconds % 1_000 + 1_000).dropFirst()
         let pause = "\(milliseconds / 1_000).\(fraction)"
@@ -82,9 +82,9 @@ enum GeneratedRunbook {
         """
     }
 
-    /// Parses, checks and compiles.
+    /// Parses, checks and compiles a runbook.
     ///
-    /// - Throws: ``Refused`` with the first diagnostic: what is generated must be right.
+    /// - Throws: ``Refused`` with the first diagnostic, because a generated runbook must be valid.
     static func compile(_ text: String) throws -> Plan {
         let checked = CheckedRunbook(path: "generated.yaml", text: text)
         guard let plan = checked.plan else {

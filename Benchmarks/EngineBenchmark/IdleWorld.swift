@@ -7,7 +7,7 @@ import RunPlan
 import RunPorts
 import RunVocabulary
 
-/// A world that does nothing and answers at once, so that only the engine is measured.
+/// No-op dependencies that respond immediately, so that only the engine is measured.
 struct IdleWorld: CommandRunner, ProbeRunner, Notifier, RunObserver {
     func run(
         _ act: Action,

@@ -4,7 +4,7 @@
 import Glibc
 import RunVocabulary
 
-/// What one measurement took: time on the wall, and processor time of this process.
+/// The wall-clock time and process CPU time of one measurement.
 struct Measurement {
     private let wall: Double
     private let cpu: Double
@@ -13,7 +13,7 @@ struct Measurement {
         Measurement(wall: self.wallSeconds, cpu: self.cpuSeconds)
     }
 
-    /// The figures since the beginning, for `count` pieces of work called `unit`.
+    /// Returns the results since the start, for `count` units of work named `unit`.
     func end(_ count: Int, unit: StaticString, rate: StaticString) -> Figures {
         Figures(
             count: count,

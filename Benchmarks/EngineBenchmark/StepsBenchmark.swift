@@ -12,9 +12,10 @@ import SQLiteStorage
 import SelfhealEngine
 import SystemIO
 
-/// Carries runs of trivial steps to their end, each event durable before what follows from it is done.
+/// Executes runs of trivial steps, with each event persisted before its effects are performed.
 ///
-/// The time includes writing the runs down. It excludes what an engine does once: compiling the runbook, opening the store, a first run.
+/// The time includes persisting the runs. It excludes one-time work: compiling the runbook, opening the store and a
+/// warm-up run.
 struct StepsBenchmark {
     private let runs: Int
     private let steps: Int
@@ -23,7 +24,9 @@ struct StepsBenchmark {
     private let planDigest: String
     private let text: String
 
-    /// With `targets`, each step is a command on so many nodes at once, else one on the engine's own machine.
+    /// Creates the benchmark.
+    ///
+    /// With `targets`, each step runs a command on that many nodes concurrently. Otherwise it runs one local command.
     init(runs: Int, steps: Int, targets: Int = 0) throws {
         self.runs = runs
         self.steps = steps

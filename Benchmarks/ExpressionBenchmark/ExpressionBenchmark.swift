@@ -4,9 +4,9 @@
 import CELExpressions
 import Glibc
 
-/// Measures expressions beside the same condition written in Swift, in the same process, in turn.
+/// Measures expressions against the same condition written in Swift, alternating in one process.
 ///
-/// Prints one line of JSON: medians of some rounds, in nanoseconds, and the ratios between them.
+/// Prints one line of JSON with the medians of several rounds, in nanoseconds, and their ratios.
 @main
 enum ExpressionBenchmark {
     private static let condition = "size(ensemble.filter(n, n.serving && n.mode != 'observer')) < quorum(ensemble)"
@@ -59,7 +59,7 @@ enum ExpressionBenchmark {
         (value * 10).rounded() / 10
     }
 
-    /// Nanoseconds for one call.
+    /// Returns the time of one call in nanoseconds.
     private static func time(_ body: () throws -> Void) rethrows -> Double {
         let clock = ContinuousClock()
         let length = try clock.measure {
@@ -70,9 +70,9 @@ enum ExpressionBenchmark {
         return length / .nanoseconds(1) / Double(self.repetitions)
     }
 
-    // MARK: The same, written by hand
+    // MARK: Hand-written baseline
 
-    /// Looks fields up by name as an expression must, and does nothing else.
+    /// Looks up fields by name, as an expression must, with no other overhead.
     private static func written(_ nodes: [CELValue]) -> Bool {
         var serving = 0
         for case .record(let node) in nodes where node["serving"] == .bool(true) && node["mode"] != .string("observer")

@@ -12,13 +12,16 @@ import RunbookYAML
 import Glibc
 #endif
 
-/// Says how fast the simulator is, one JSON line for each question; seconds are those of a core.
+/// Measures the simulator and prints one JSON line per command.
 ///
-/// - `hours RUNBOOK HOURS`: simulated hours per second of six nodes that are looked at every 10 s while nothing happens, every look driven;
-/// - `quiet RUNBOOK HOURS`: the same with the looks passed over that show nothing new;
-/// - `watch RUNBOOK HOURS`: the same under the daemon's watch, every look driven;
-/// - `runs RUNBOOK SCENARIO COUNT`: rehearsals per second, each with a seed of its own;
-/// - `same RUNBOOK SCENARIO COUNT`: as many rehearsals with one seed, and how many different results there are.
+/// Times are CPU seconds.
+///
+/// - `hours RUNBOOK HOURS`: simulated hours per second for six idle nodes probed every 10 s, with every probe
+///   simulated.
+/// - `quiet RUNBOOK HOURS`: the same, skipping probes that show nothing new.
+/// - `watch RUNBOOK HOURS`: the same under the daemon's monitor, with every probe simulated.
+/// - `runs RUNBOOK SCENARIO COUNT`: simulations per second, each with a different random seed.
+/// - `same RUNBOOK SCENARIO COUNT`: the same with one random seed, and the number of distinct results.
 @main enum RehearsalBenchmark {
     static func main() {
         let words = Array(CommandLine.arguments.dropFirst())
@@ -80,7 +83,7 @@ import Glibc
         print("{\"runs\": \(count), \"hashes\": \(digests.count), \"hash\": \"\(first)\", \"s\": \(seconds)}")
     }
 
-    /// Seconds of one core, however busy the machine is.
+    /// Returns the CPU time in seconds, which does not depend on the machine's load.
     private static func measure(_ body: () -> Void) -> Double {
         func now() -> Double {
             var time = timespec()

@@ -18,10 +18,10 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// Measures what looking at a cluster costs: the real daemon over a store of its own, with its schedule, its tasks, its opinions of nodes and its
-/// metrics, and the real prober.
+/// Measures the cost of probing a cluster with the real daemon and prober, including the store, schedule, tasks, node
+/// health and metrics.
 ///
-/// Only the question is another than in production: "ruok", which all probers can ask that stand beside it.
+/// Only the query differs from production. It is `ruok`, which all the compared probers support.
 @main
 enum WatchBenchmark {
     private static let usage = """
@@ -110,7 +110,7 @@ enum WatchBenchmark {
             return node
         }
         configuration.watch.width = width
-        // All at once, as far as the width allows.
+        // Probe all nodes at once, up to the concurrency limit.
         configuration.watch.every = Milliseconds(20)
         return configuration
     }
@@ -130,7 +130,7 @@ enum WatchBenchmark {
     }
 }
 
-/// What the clock of the wall and that of the process show, in seconds.
+/// The wall-clock time and the process CPU time, in seconds.
 private struct Moment {
     let wall = Self.seconds(CLOCK_MONOTONIC)
     let cpu = Self.seconds(CLOCK_PROCESS_CPUTIME_ID)
@@ -142,10 +142,14 @@ private struct Moment {
     }
 }
 
-/// Asks each node once; a node whose turn comes again waits until the measurement is over.
+/// Probes each node once.
+///
+/// A second probe of a node waits until the measurement ends.
 private final class Looker: ProbeRunner {
     private struct State {
-        /// The first look begins; what the daemon does before it, such as opening its store, is no part of looking.
+        /// The start of the first probe.
+        ///
+        /// Earlier work, such as opening the store, is not measured.
         var began = Moment()
         var asked: Set<NodeName> = []
         var good = 0

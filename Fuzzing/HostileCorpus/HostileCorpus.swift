@@ -1,9 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Files that nobody would write on purpose: each must be refused, soon, and in little room.
+/// Pathological inputs, each of which must be rejected quickly and with little memory.
 ///
-/// The tests check them one by one, `scripts/hostile` measures them in a release build, and the fuzzer begins with them.
+/// The tests check each one, `scripts/hostile` measures them in a release build, and the fuzzer uses them as its
+/// initial corpus.
 package enum HostileCorpus {
     package struct Case: Sendable {
         package let name: String
@@ -30,7 +31,7 @@ package enum HostileCorpus {
         String(repeating: text, count: count)
     }
 
-    /// Every one of them must be refused.
+    /// Inputs that must be rejected.
     package static let refused: [Case] = [
         Case("nothing", ""), Case("spaces", Self.repeat(" ", 50_000)), Case("lines", Self.repeat("\n", 50_000)),
         Case("a comment", "# nothing else\n"), Case("a document end", "...\n---\n...\n"),
@@ -137,7 +138,7 @@ package enum HostileCorpus {
     private static let triggered =
         "runbook: a\ntargets: { t: { role: r } }\ntriggers: [{ condition: size(t) > 1, for: 30s }]\nlocks: [cluster]\nsteps:\n"
 
-    /// Long files: whatever looks at each step may not look at all the others for it.
+    /// Large inputs, which detect checks that are quadratic in the number of steps.
     package static let large: [Case] = [
         Case("a pattern of patterns", Self.step(when: "\"'a'.matches('\(Self.repeat("(a*)*", 500))')\"")),
         Case(

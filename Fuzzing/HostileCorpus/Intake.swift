@@ -8,11 +8,13 @@ import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
-/// What is done with bytes that nobody has looked at: everything that a person's text goes through before it can be run.
+/// Passes untrusted bytes through every stage that user input goes through before it can run.
 ///
-/// It ends the program when something is not as it must be, which is how libFuzzer learns of it.
+/// It traps when an invariant is violated, which is how libFuzzer detects a failure.
 package enum Intake {
-    /// The first byte says what the rest is taken for, so that one corpus and one coverage serve all three.
+    /// Processes one input.
+    ///
+    /// The first byte selects the format, so that all three formats share one corpus and one coverage map.
     package static func take(_ bytes: [UInt8]) {
         guard let kind = bytes.first else {
             return
@@ -24,7 +26,7 @@ package enum Intake {
         }
     }
 
-    /// Reads a runbook, and shows every diagnostic in its place.
+    /// Reads a runbook and renders every diagnostic with its source.
     static func takeRunbook(_ bytes: [UInt8]) {
         let document = YAMLDocument.parse(path: "fuzzed.yaml", bytes: bytes)
         let checked = CheckedRunbook(document)
@@ -33,7 +35,7 @@ package enum Intake {
         precondition(checked.plan != nil || checked.diagnostics.hasErrors, "there is no plan, and nobody says why")
         #if FUZZING
         if document.diagnostics.isEmpty, bytes.last == UInt8(ascii: "\n") {
-            // At the end of a document the quick reader leaves the file to libyaml.
+            // A document end marker makes the fast reader fall back to libyaml.
             let other = YAMLDocument.parse(path: "fuzzed.yaml", bytes: bytes + Array("...\n".utf8))
             precondition(other.root == document.root, "the two readers of YAML do not agree")
         }

@@ -4,7 +4,9 @@
 import HostileCorpus
 
 #if FUZZING
-/// Called by libFuzzer, which has the `main`, with every input.
+/// The entry point that libFuzzer calls with each input.
+///
+/// The `main` function is libFuzzer's.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func fuzzOneInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     Intake.take(Array(UnsafeBufferPointer(start: start, count: count)))
@@ -13,7 +15,10 @@ public func fuzzOneInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 #else
 import Foundation
 
-/// `RunbookFuzzer FILE…` gives each file to what the fuzzer gives its inputs to; `RunbookFuzzer --corpus FOLDER` writes the hostile files.
+/// Replays inputs without libFuzzer.
+///
+/// `RunbookFuzzer FILE…` passes each file to the fuzz target, and `RunbookFuzzer --corpus FOLDER` writes the initial
+/// corpus.
 @main enum Replay {
     static func main() throws {
         let words = Array(CommandLine.arguments.dropFirst())

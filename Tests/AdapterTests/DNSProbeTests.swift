@@ -10,7 +10,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// Names, asked of a real server and of servers that cannot tell.
+/// Tests DNS probes against a real server, and against servers that cannot answer.
 @Suite struct DNSProbeTests {
     private static func look(
         _ name: String,
@@ -49,14 +49,14 @@ import Testing
             #expect(gone["answered"] == .bool(true) && gone["addresses"] == .strings([]), "\(gone)")
             #expect(gone["problem"] == .string("the name 'gone.example' does not exist"))
 
-            // It has nobody whom it could ask.
+            // The server has no upstream resolver.
             let other = try await Self.look("elsewhere.test", of: server)
             #expect(other["answered"] == .bool(true) && other["addresses"] == nil, "\(other)")
             #expect(other.problemText.contains("REFUSED"))
         }
     }
 
-    /// A server that answers each message with `bytes` behind the id of the question.
+    /// Returns a server that answers each message with the query's ID followed by the closure's bytes.
     private static func server(_ answer: @escaping @Sendable ([UInt8]) -> [UInt8]) throws -> ScriptedServer {
         try ScriptedServer { connection, _ in
             while let length = connection.bytes(2),

@@ -13,7 +13,7 @@ import Testing
             (nodes: 1_000, soft: 1_024, hard: 4_096, wanted: 4_096),
             (nodes: 1_000, soft: 65_536, hard: 65_536, wanted: nil),
             (nodes: 1_000, soft: 1_024, hard: UInt64.max, wanted: 12_256),
-            // Ten thousand are watched where a process may have 20,000: not all are probed at once.
+            // Ten thousand nodes can be monitored with 20,000 descriptors, because not all are probed at once.
             (nodes: 10_000, soft: 1_024, hard: 20_000, wanted: 20_000),
         ] as [(nodes: Int, soft: UInt64, hard: UInt64, wanted: UInt64?)]
     )
@@ -31,7 +31,8 @@ import Testing
         #expect("\(shortage)".contains("is limited to 1500"))
     }
 
-    // Raising it does no other test harm, and lowering it would; so the fleet is one that needs a little more than there is.
+    // Raising the limit does not affect other tests, but lowering it would. So use a fleet that needs slightly more
+    // than the current limit.
     @Test(
         .enabled("the hard limit leaves nothing to raise") {
             processLimit().rlim_max >= processLimit().rlim_cur + 1_000

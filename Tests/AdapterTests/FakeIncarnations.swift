@@ -4,7 +4,7 @@
 import HostCommands
 import Synchronization
 
-/// Remembers the incarnations of receipt folders as long as the test lasts.
+/// Remembers the incarnations of receipt directories for the duration of a test.
 final class FakeIncarnations: IncarnationMemory {
     private let places: Mutex<[String: String]> = Mutex([:])
 

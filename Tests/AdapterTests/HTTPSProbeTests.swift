@@ -13,9 +13,9 @@ import Testing
 
 @testable import LiveProbes
 
-/// Looks over TLS, at a real server with a certificate of its own.
+/// Tests HTTPS probes against a real server with its own certificate.
 @Suite struct HTTPSProbeTests {
-    /// A server that answers every GET with 418 and a word, over TLS.
+    /// A TLS server that answers every GET with status 418 and a short body.
     private static let program = """
         import http.server, os, ssl, sys
         class Answers(http.server.BaseHTTPRequestHandler):
@@ -51,7 +51,7 @@ import Testing
             kill(server, SIGKILL)
             waitForEnd(of: server)
         }
-        // The server listens before it says where.
+        // The server listens before it writes its address.
         let end = ContinuousClock.now + .seconds(60)
         while !FileManager.default.fileExists(atPath: place), ContinuousClock.now < end {
             try await Task.sleep(for: .milliseconds(10))
@@ -64,7 +64,7 @@ import Testing
         #expect(trusted["body"] == .string("asked for /health?deep"))
         #expect(trusted["problem"] == .string(""))
 
-        // Whoever it is, it is not whom we asked: nothing is known.
+        // The server's identity is unverified, so the facts are unknown.
         let stranger = try await Self.look("https://127.0.0.1:\(port)/health", trusting: nil)
         #expect(stranger["answered"] == nil && stranger["status"] == nil, "\(stranger)")
         #expect(stranger["problem"] != .string("") && stranger["problem"] != nil)

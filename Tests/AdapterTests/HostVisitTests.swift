@@ -10,7 +10,7 @@ import RunVocabulary
 import SSHClient
 import Testing
 
-/// Hosts in every bad state that we can make, each a real sshd.
+/// Tests hosts in every bad state that can be reproduced, each with a real sshd.
 @Suite struct HostVisitTests {
     private func node(
         _ server: TestServer,
@@ -42,12 +42,14 @@ import Testing
         try #require(await self.visit([node]).first)
     }
 
-    /// The check at which it stopped, with all before it fine and nothing known of what comes after.
+    /// Returns the first check that failed.
+    ///
+    /// Earlier checks passed, and later ones are unknown.
     private func stop(_ host: HostFinding) -> HostCheck? {
         HostCheck.allCases.first { host.marks[$0]?.grade == .wrong }
     }
 
-    /// A home of its own, so that the account's receipts are not what is looked at.
+    /// Returns a server with its own home directory, so that the account's real receipts are not inspected.
     private func server(saying words: String = "") throws -> (TestServer, home: URL) {
         let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-home-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -125,7 +127,7 @@ import Testing
     @Test func `a folder of receipts that cannot be made is said`() async throws {
         let (server, home) = try self.server()
         defer { try? FileManager.default.removeItem(at: home) }
-        // A plain file keeps even root from making the folder.
+        // A plain file prevents even root from creating the directory.
         try Data().write(to: home.appending(path: ".selfheal"))
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == .receipts)
@@ -182,7 +184,7 @@ import Testing
 @Suite struct LoadedLibraryTests {
     @Test(.enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/dpkg-query"), "Debian has it"))
     func `the package of a loaded library is found, with its revision`() async throws {
-        // What has no size is read in full only by who reads to the end.
+        // This file reports no size, so it must be read to its end.
         let file = try #require(FileHandle(forReadingAtPath: "/proc/self/maps"))
         let maps = String(decoding: try #require(try file.readToEnd()), as: UTF8.self)
         let found = await LoadedLibraries(maps: maps).package(of: .libssh)

@@ -10,9 +10,9 @@ import Testing
 
 @testable import LiveProbes
 
-/// Attributes, read from a server that answers as Jolokia 1.7 does, and from one that does not.
+/// Tests JMX probes against a server that responds like Jolokia 1.7, and one that does not.
 @Suite struct JMXProbeTests {
-    /// Knows one object, and answers about it in Jolokia's form.
+    /// Returns a server that serves one MBean in Jolokia's format.
     private static func agent() throws -> ScriptedServer {
         try ScriptedServer { connection, _ in
             while let request = connection.request() {

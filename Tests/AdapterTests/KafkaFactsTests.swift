@@ -14,7 +14,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// A runbook's `kafka` probe against brokers that answer by a script.
+/// Tests a runbook's `kafka` probe against scripted brokers.
 @Suite(.timeLimit(.minutes(10))) struct KafkaFactsTests {
     private static var scene: ScriptedCluster {
         var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
@@ -67,7 +67,7 @@ import Testing
                     "offline_replicas": .int(0), "lagging_replicas": .int(index == 0 ? 1 : 0), "problem": .string(""),
                 ]
             )
-            // Whatever is reported is a field that expressions know.
+            // Every reported fact is a field that expressions can use.
             let known = Set(ProbeDescriptor.kafka.fields.map(\.name))
             #expect(known.isSuperset(of: report.facts.keys))
         }
@@ -80,7 +80,7 @@ import Testing
             stage.stop()
             shadow.stop()
         }
-        // The first stage's brokers advertise their own ports, on which they are not to be found any more.
+        // The first cluster's brokers advertise their own ports, where they are no longer reachable.
         var inventory = Self.inventory(stage)
         let others = Self.inventory(shadow)
         inventory.nodes[1] = others.nodes[1]
@@ -113,7 +113,7 @@ import Testing
         let reports = await LiveProbeRunner(prober: prober, client: client).observe(["kafka1"], in: inventory)
         await client.shutDown()
         await prober.shutdown()
-        // Three seconds are all that a monitor has, which a busy machine may need.
+        // A monitor has only three seconds, which a busy machine may exceed.
         if reports[0].facts["serving"] != nil {
             #expect(reports[0].facts["health"] == .string("up"))
         } else {

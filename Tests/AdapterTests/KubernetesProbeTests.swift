@@ -14,7 +14,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// Questions about pods, put to a server that answers as the API of Kubernetes does, and to others that do not.
+/// Tests pod probes against a server that responds like the Kubernetes API, and against others that do not.
 @Suite struct KubernetesProbeTests {
     private static func look(
         _ question: ProbeCall<String>,
@@ -35,7 +35,9 @@ import Testing
         return try #require(reports.first).facts
     }
 
-    /// Answers each path with what is given for it, as the API does: 404 with a status object for what is not there.
+    /// Returns a server with the given response for each path.
+    ///
+    /// Other paths get a 404 with a status object, as from the API.
     private static func server(
         _ answers: [String: String],
         token: String? = nil
@@ -72,7 +74,7 @@ import Testing
             + #""reason":"NotFound","details":{"name":"\#(name)","kind":"pods"},"code":404}"#
     }
 
-    /// A pod as the API tells it, without what nobody here reads.
+    /// Returns a pod in the API's format, with only the fields that the probe reads.
     private static func pod(
         _ name: String,
         in namespace: String = "kafka",
@@ -111,7 +113,7 @@ import Testing
         #expect(sick["not_ready"] == .strings(["kafka-1"]) && sick["ready_pods"] == .int(0))
         let leaving = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-2"]), access)
         #expect(leaving["ready"] == .bool(false) && leaving["reason"] == .string("Terminating"), "\(leaving)")
-        // That it is not there is an answer.
+        // A missing pod is a definite answer.
         let gone = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-3"]), access)
         #expect(gone["ready"] == .bool(false) && gone["pods"] == .int(0), "\(gone)")
         #expect(gone["problem"] == .string("there is no pod 'kafka-3' in 'kafka'"))
@@ -119,7 +121,7 @@ import Testing
 
     @Test func `pods are chosen by their labels, and those that have ended do not count`() async throws {
         let path = "/api/v1/namespaces/kafka/pods?labelSelector="
-        // The elements of a list do not say what they are.
+        // The items of a list have no kind.
         let pods = [
             Self.pod("kafka-0", restarts: 1, kind: ""),
             Self.pod("kafka-1", ready: "False", phase: "Pending", restarts: 2, kind: ""),
@@ -139,7 +141,7 @@ import Testing
         #expect(some["pods"] == .int(2) && some["ready_pods"] == .int(1) && some["ready"] == .bool(false), "\(some)")
         #expect(some["not_ready"] == .strings(["kafka-1"]) && some["restarts"] == .int(3))
         #expect(some["phase"] == .unknown("the pods are in several phases"))
-        // A slip in the labels looks like a service that is gone.
+        // A typo in the labels looks like a missing service.
         let none = try await look("app=nothing")
         #expect(none["pods"] == .int(0) && none["ready"] == nil && none.problemText == "no pod has these labels")
         for selector in ["app=more", "app=strange"] {
@@ -217,7 +219,7 @@ import Testing
         }
     }
 
-    // Goal: nothing that a server sends is taken for a pod that it is not.
+    // No malformed response is mistaken for a pod.
     @Test(arguments: [
         "", "{}", "null", "<html>", #"{"kind":"Pod"}"#, #"{"kind":"PodList","items":5}"#,
         #"{"kind":"Pod","metadata":{"name":"kafka-0","namespace":"kafka"},"status":{}}"#,
@@ -253,7 +255,7 @@ import Testing
         let long = try await Self.look(question, KubernetesAccess(url: "http://127.0.0.1:\(endless.port)"))
         #expect(long["ready"] == nil && !long.problemText.isEmpty, "\(long)")
 
-        // One byte now and then is no answer within the time.
+        // A response that trickles in still times out.
         let slow = try ScriptedServer { connection, _ in
             guard connection.request() != nil else { return }
             connection.send("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{")
@@ -271,7 +273,7 @@ import Testing
             let access = KubernetesAccess(url: "http://127.0.0.1:\(port)")
             let facts = try await Self.look(question, access)
             #expect(facts["answered"] == .bool(false) && facts["ready"] == nil, "\(facts)")
-            // Kubernetes that refuses is not a broker that does.
+            // A refusal by the Kubernetes API is not a refusal by the broker.
             let node = Node(name: "kafka-0", host: "127.0.0.1", roles: ["kafka_broker"])
             let monitor = NodeMonitor(
                 probe: .generic(ProbeCall(.kubernetes, texts: ["namespace": try Self.text("kafka")], literals: [:]))

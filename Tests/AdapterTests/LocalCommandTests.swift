@@ -10,7 +10,7 @@ import SSHClient
 import SystemIO
 import Testing
 
-/// Commands on the engine's own machine, which a process that outlives the engine starts without a shell.
+/// Tests local commands, which a supervisor process that outlives the engine starts without a shell.
 @Suite struct LocalCommandTests {
     private final class Machine {
         let folder = "/tmp/selfheal-local-\(UUID().uuidString.prefix(8))"
@@ -62,13 +62,13 @@ import Testing
             return (text ?? "").split(whereSeparator: \.isWhitespace)
         }
 
-        /// How much a file of the receipt holds.
+        /// Returns the size of a receipt file.
         func size(_ file: String, of act: Action) -> Int {
             var status = stat()
             return stat("\(self.folder)/effects/\(act.effect)/\(file)", &status) == 0 ? Int(status.st_size) : 0
         }
 
-        /// Waits until a file of the receipt is there, a minute at most.
+        /// Waits up to a minute for a receipt file to appear.
         func wait(for file: String, of act: Action) async throws {
             try await self.wait { !self.receipt(file, of: act).isEmpty }
         }
@@ -101,14 +101,14 @@ import Testing
             lost.cancel()
             _ = await lost.value
         }
-        // Nobody holds the first engine's supervisor any more.
+        // The first engine's supervisor is no longer referenced.
         _ = FileManager.default.createFile(atPath: "\(machine.folder)/go", contents: nil)
         let report = try await machine.engine(term: 2).inquire(act, on: nil)
         #expect(report.ending == .exited(status: 7))
         #expect(report.standardOutput == "late\n")
     }
 
-    /// An engine that has got ready to start commands, as the daemon does.
+    /// Returns an engine that has prepared to start commands, as the daemon does.
     private func ready(_ machine: Machine, term: UInt64) async throws -> ReceiptCommandRunner {
         let supervisor = LocalSupervisor()
         let folder = "\(machine.folder)/effects"
@@ -116,8 +116,8 @@ import Testing
         return try machine.engine(term: term, supervisor: supervisor)
     }
 
-    // Goal: a receipt whose folder was there before its command is as good as any other.
-    // Method: more commands at once than there are such folders, all of which the shell programs of a later engine are asked about.
+    // A receipt in a preallocated directory behaves like any other. The test runs more concurrent commands than there
+    // are such directories, and a later engine queries all of them through the shell programs.
     @Test func `receipts that were made beforehand say the same as others`() async throws {
         let machine = try Machine()
         let engine = try await self.ready(machine, term: 1)
@@ -144,7 +144,7 @@ import Testing
         for (number, act) in acts.enumerated() {
             #expect(await next.inquire(act, on: nil).ending == .exited(status: number))
         }
-        // Sent once more it is only asked about.
+        // Sending the command again only queries its receipt.
         #expect(await next.run(acts[1], on: nil) { _ in }.ending == .exited(status: 1))
         let lines = try String(contentsOfFile: count, encoding: .utf8).split(separator: "\n")
         #expect(lines.count == acts.count)
@@ -209,8 +209,8 @@ import Testing
         }
     }
 
-    // Goal: no command fills the disk on which the journal lies.
-    // Method: one prints 20 MB and ends at once; another leaves a child behind that prints as much, a little at a time.
+    // No command fills the journal's disk. One command prints 20 MB and exits immediately. Another leaves behind a
+    // child that prints as much in small pieces.
     @Test func `of endless output only both ends are kept, also of what a command leaves behind`() async throws {
         let machine = try Machine()
         let engine = try machine.engine()
@@ -238,7 +238,7 @@ import Testing
         let words = ["sh", "-c", "echo ${SELFHEAL_TEST_SECRET-nothing} ${PATH:+path}"]
         let before = await engine.run(machine.act(words), on: nil) { _ in }
         #expect(before.standardOutput == "sesame path\n")
-        // PATH may well stand in a configuration, and nothing is found without it.
+        // A configuration may reference PATH, but no program can be found without it.
         supervisor.environment = LocalEnvironment(without: ["SELFHEAL_TEST_SECRET", "PATH"])
         let after = await engine.run(machine.act(words, as: "run.step.here.2.0"), on: nil) { _ in }
         #expect(after.standardOutput == "nothing path\n")
@@ -248,8 +248,8 @@ import Testing
         #expect(plain.standardOutput == "nothing path\n")
     }
 
-    // Goal: a mount that does not answer holds up one command, and not all.
-    // Method: the supervisor is halted, as the kernel halts it while a command that it starts waits for such a mount.
+    // An unresponsive mount blocks only one command. The test suspends the supervisor, as the kernel does while a
+    // command that it starts waits for such a mount.
     @Test func `a command that does not begin is given up, and the next one does`() async throws {
         let machine = try Machine()
         var patience = ReceiptCommandRunner.RetrySettings()
@@ -269,7 +269,7 @@ import Testing
         #expect(next.ending == .exited(status: 0))
     }
 
-    // Goal: a command has no more time because it, or somebody else, has filled the disk.
+    // A command's timeout still applies when the disk is full.
     @Test(.enabled(if: geteuid() == 0, "needs root, to mount"))
     func `on a full disk a command ends in time, too`() async throws {
         let machine = try Machine()

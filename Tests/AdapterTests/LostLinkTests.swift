@@ -12,7 +12,7 @@ import Synchronization
 import SystemIO
 import Testing
 
-/// Ending a command while the way to its host is cut, against a real sshd.
+/// Tests stopping a command while the connection to its host is down, against a real sshd.
 @Suite struct LostLinkTests {
     private let folder = "/tmp/selfheal-link-\(UUID().uuidString.prefix(8))"
     private let server: TestServer
@@ -92,7 +92,7 @@ import Testing
         let pid = try await self.pid()
         self.server.stop()
         async let stopped: Void = runner.stop(act.effect)
-        // It goes on without us.
+        // The command keeps running without the connection.
         #expect(kill(pid, 0) == 0)
         try self.server.start()
         await stopped
@@ -127,7 +127,7 @@ import Testing
         async let report = runner.run(act, on: self.node) { _ in }
         let pid = try await self.pid()
         self.server.stop()
-        // The host ends it by itself.
+        // The host stops the command on its own.
         let end = ContinuousClock.now + .seconds(60)
         while kill(pid, 0) == 0 {
             try #require(ContinuousClock.now < end)

@@ -14,7 +14,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// Looks of monitors at real servers: what counts as healthy, and what is said when it does not.
+/// Tests monitor probes against real servers: what counts as healthy, and the problem that is reported otherwise.
 @Suite struct MonitorLookTests {
     private static func condition(_ text: String) throws -> RunPlan.Expression {
         RunPlan.Expression(try #require(CELExpression.parse(text).0), place: Place(line: 1, column: 1))
@@ -24,7 +24,7 @@ import Testing
         Template(try #require(CELTemplate.parse(text).0), place: Place(line: 1, column: 1))
     }
 
-    /// One look of all the node's monitors.
+    /// Probes the node once with all its monitors.
     private static func observe(
         _ node: Node,
         by monitors: [NodeMonitor],
@@ -52,7 +52,7 @@ import Testing
         return report.facts
     }
 
-    /// A server that says of itself how it is, under two paths.
+    /// Calls the body with a server that reports its health under two paths.
     private static func withPages(_ work: (_ node: Node) async throws -> Void) async throws {
         let server = try ScriptedServer { connection, _ in
             let isWell = connection.request()?.head.first?.hasPrefix("GET /well/here ") ?? false
@@ -166,7 +166,7 @@ import Testing
             by: [monitor(["echo", "it's ${{ target.name }}"], "result.stdout == \"it's here\\n\"")]
         )
         #expect(printed["serving"] == .bool(true), "\(printed)")
-        // Where nobody answers, nothing is known of the node's health.
+        // If the host does not answer, the node's health is unknown.
         node.ssh?.port = Int(try TestServer.freePort())
         let silent = try await Self.observe(node, by: [monitor(["true"], nil)])
         #expect(silent["serving"] == nil && !silent.problemText.isEmpty, "\(silent)")

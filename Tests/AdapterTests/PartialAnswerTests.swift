@@ -10,7 +10,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// A partial answer or a failure on the way must not become a fact about the target.
+/// Tests that a partial answer or a transport failure does not become a fact about the target.
 @Suite struct PartialAnswerTests {
     private static func prometheus(_ extra: String) throws -> [String: Fact] {
         let text = #"{"status":"success","data":{"resultType":"vector","result":[]},\#(extra)}"#

@@ -13,7 +13,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// One look of the real runner, and real servers for it to look at.
+/// Runs single probes with the real runner, and starts real servers for them.
 enum ProbeBench {
     static func look(
         _ question: ProbeRequest.Question,
@@ -43,7 +43,7 @@ enum ProbeBench {
         return try #require(reports.first).facts
     }
 
-    /// A folder that is gone when the work is done.
+    /// Calls the body with a temporary directory, and removes it afterwards.
     static func inFolder(_ work: (_ folder: String) async throws -> Void) async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "probe-\(UUID().uuidString)").path()
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
@@ -51,7 +51,9 @@ enum ProbeBench {
         try await work(folder)
     }
 
-    /// A program that listens on a port, until the work is done; killed, as a child may block other signals.
+    /// Runs a program that listens on a port until the body returns.
+    ///
+    /// It is then killed, because a child may block other signals.
     static func serving(
         _ port: UInt16,
         _ program: String,
@@ -79,7 +81,8 @@ enum ProbeBench {
         Node(name: "here", host: "127.0.0.1", roles: ["test"])
     }
 
-    /// Bound and never listening: whoever connects is refused, and nobody else gets the port meanwhile.
+    /// Calls the body with a port that is bound but not listening, so that connections are refused and no other process
+    /// can take it.
     static func withClosedPort(_ work: (_ port: UInt16) async throws -> Void) async throws {
         let closed = try ClosedPort()
         defer { withExtendedLifetime(closed) {} }
@@ -88,7 +91,7 @@ enum ProbeBench {
 }
 
 extension [String: Fact] {
-    /// What the report says went wrong.
+    /// The report's problem text.
     var problemText: String {
         if case .string(let text) = self["problem"] { text } else { "" }
     }

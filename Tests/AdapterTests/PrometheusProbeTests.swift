@@ -10,7 +10,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// Queries, put to a real Prometheus and to servers that say they are one.
+/// Tests queries against a real Prometheus, and against servers that imitate one.
 @Suite struct PrometheusProbeTests {
     private static func look(
         _ query: String,
@@ -31,7 +31,7 @@ import Testing
             ]
             try await ProbeBench.serving(port, "/usr/bin/prometheus", options) {
                 let url = "http://127.0.0.1:\(port)/metrics/"
-                // It listens before it is ready, and says so with a 503.
+                // Prometheus listens before it is ready, and responds with 503 until then.
                 let end = ContinuousClock.now + .seconds(300)
                 while try await Self.look("1", at: url)["value"] == nil, ContinuousClock.now < end {
                     try await Task.sleep(for: .milliseconds(20))
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    // Goal: nothing that a server sends is taken for a number that it is not.
+    // No malformed response is mistaken for a number.
     @Test(arguments: [
         "", "{}", "[]", "null", "<html>", #"{"status":"success"}"#, #"{"status":"success","data":{}}"#,
         #"{"status":"success","data":{"resultType":"vector","result":5}}"#,

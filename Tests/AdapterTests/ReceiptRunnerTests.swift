@@ -11,9 +11,9 @@ import Synchronization
 import SystemIO
 import Testing
 
-/// Commands with receipts on this machine: the same shell programs as over SSH, without the network.
+/// Tests local commands with receipts, which use the same shell programs as over SSH.
 @Suite struct ReceiptRunnerTests {
-    /// A memory on a full disk.
+    /// An incarnation store on a full disk.
     private struct FullMemory: IncarnationMemory {
         struct Full: Error {}
 
@@ -35,7 +35,7 @@ import Testing
 
         var receipts: String { "\(self.folder)/effects" }
 
-        /// A new engine; its predecessors are gone.
+        /// Returns a new engine that replaces its predecessors.
         func engine(term: UInt64 = 1, memory: (any IncarnationMemory)? = nil) throws -> ReceiptCommandRunner {
             ReceiptCommandRunner(
                 client: try SSHClient(),
@@ -46,7 +46,7 @@ import Testing
             )
         }
 
-        /// A command that adds a line to a file, so that its happening can be counted.
+        /// Returns a command that appends a line to a file, so that its executions can be counted.
         func act(
             _ effect: EffectID = "run.step.here.1.0",
             then: String = "true",
@@ -77,7 +77,7 @@ import Testing
             try #require(await self.hasLedger())
         }
 
-        /// Whether a command has begun, within a minute.
+        /// Returns whether a command starts within a minute.
         func hasLedger() async -> Bool {
             let end = ContinuousClock.now + .seconds(60)
             while self.count == 0, ContinuousClock.now < end {
@@ -118,7 +118,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: place.receipts))
     }
 
-    // Goal: a host whose receipts were wiped and begun anew does not pass for one on which nothing ran.
+    // A host whose receipts were wiped and recreated is not mistaken for one on which nothing ran.
     @Test func `receipts that were deleted, or deleted and begun anew, leave it in doubt`() async throws {
         let place = try Place()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
@@ -127,7 +127,7 @@ import Testing
             Issue.record("its receipt is gone")
             return
         }
-        // Another engine, which knew nothing of the first store, makes a new one.
+        // Another engine, which does not know the first store, creates a new one.
         _ = try await place.engine(term: 2, memory: FakeIncarnations()).run(place.act("run.other.here.1.0"), on: nil) {
             _ in
         }
@@ -171,7 +171,7 @@ import Testing
         let runner = try place.engine()
         let act = place.act(then: "while :; do sleep 1; done")
         async let report = runner.run(act, on: nil) { _ in }
-        // It is stopped also if it never began: nothing else would end it.
+        // Stop the command even if it never started, because nothing else would end it.
         let hasBegun = await place.hasLedger()
         await runner.stop(act.effect)
         #expect(hasBegun)
@@ -196,7 +196,7 @@ import Testing
         let act = place.act(then: "echo waiting; while :; do sleep 1; done")
         let (lines, show) = AsyncStream.makeStream(of: String.self)
         async let report = {
-            // Nobody waits for lines of a command that has ended.
+            // End the stream, so that no reader waits for output from a finished command.
             defer { show.finish() }
             return await runner.run(act, on: nil) { show.yield($0.text) }
         }()
@@ -216,7 +216,7 @@ import Testing
         let place = try Place()
         let act = place.act(then: "sleep 30", repeating: .never, timeout: Milliseconds(300))
         let late = try await place.engine().run(act, on: nil) { _ in }
-        // Its session on this machine was ended, and nothing of it is left.
+        // Its local session was killed, and no process remains.
         #expect(late.ending == .timedOut)
         let crashed = try await place.engine(term: 2).inquire(act, on: nil)
         guard case .inDoubt = crashed.ending else {
@@ -227,9 +227,10 @@ import Testing
         #expect(try await place.engine().run(quick, on: nil) { _ in }.ending == .exited(status: 4))
     }
 
-    // MARK: which store of receipts a run knows
+    // MARK: Receipt store incarnations
 
-    // Goal: a run that begins after the receipts were wiped must not make an earlier run take "no receipt" for "never ran".
+    // A run that starts after the receipts were wiped must not make an earlier run interpret "no receipt" as "never
+    // ran".
     @Test func `what one run learns of a host's receipts changes nothing for another`() async throws {
         let place = try Place()
         let first = FakeIncarnations()
@@ -269,7 +270,7 @@ import Testing
         let act = place.act(then: "while :; do sleep 1; done")
         let runner = try place.engine()
         async let report = runner.run(act, on: nil) { _ in }
-        // It is stopped also if it never began: nothing else would end it.
+        // Stop the command even if it never started, because nothing else would end it.
         let hasBegun = await place.hasLedger()
         await runner.stop(act.effect)
         #expect(hasBegun)
@@ -287,7 +288,7 @@ import Testing
         }
     }
 
-    // MARK: stopping
+    // MARK: Stopping
 
     @Test func `a stop is tried until the command is gone, also by the engine that comes after`() async throws {
         let place = try Place()
@@ -295,7 +296,7 @@ import Testing
         let first = try place.engine()
         let lost = Task { await first.run(act, on: nil) { _ in } }
         try await place.waitForLedger()
-        // The engine goes away, and the command stays.
+        // The engine goes away, and the command keeps running.
         lost.cancel()
         _ = await lost.value
         let second = try place.engine(term: 2)
@@ -324,7 +325,7 @@ import Testing
         #expect(await end.ending == .stopped)
     }
 
-    // MARK: output
+    // MARK: Output
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
     func `of much output no more than the act's share is kept, and it is said`(policy: RepeatPolicy) async throws {
@@ -360,7 +361,7 @@ import Testing
         #expect(asked.standardOutput == "")
     }
 
-    // MARK: this machine's own shell
+    // MARK: Local shell
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
     func `time is kept although somebody who left the session holds the pipe`(policy: RepeatPolicy) async throws {
@@ -385,7 +386,7 @@ import Testing
         let runner = try place.engine()
         let act = place.act(then: "sh -c 'trap \"\" TERM; while :; do sleep 1; done' & wait", repeating: .never)
         async let report = runner.run(act, on: nil) { _ in }
-        // It is stopped also if it never began: nothing else would end it.
+        // Stop the command even if it never started, because nothing else would end it.
         let hasBegun = await place.hasLedger()
         await runner.stop(act.effect)
         #expect(hasBegun)

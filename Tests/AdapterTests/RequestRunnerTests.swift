@@ -10,7 +10,7 @@ import SystemIO
 import TestSupport
 import Testing
 
-/// Requests against a server on loopback that does what each test says.
+/// Tests requests against a scripted server on loopback.
 @Suite struct RequestRunnerTests {
     private static func act(
         _ port: UInt16,
@@ -74,7 +74,7 @@ import Testing
         #expect(request.text == "a=1")
     }
 
-    // Goal: whatever may have been acted upon is never called unsent.
+    // A request that may have been processed is never reported as unsent.
     @Test func `a connection that is cut after sending leaves it in doubt, one that is refused does not`() async throws
     {
         let cut = try await Self.with { connection, _ in
@@ -102,7 +102,7 @@ import Testing
             Issue.record("\(refused)")
             return
         }
-        // The same refusal means something else to an engine that has sent it before.
+        // The same refusal means something else if the engine may have sent the request before.
         guard case .inDoubt = await runner.inquire(Self.act(port, repeating: .guarded)).ending else {
             Issue.record("what was sent in an earlier life cannot be unsent")
             return

@@ -14,9 +14,9 @@ import Testing
 
 @testable import LiveProbes
 
-/// Brokers behind a door that wants TLS, a password or both, as real listeners do.
+/// Tests brokers behind a proxy that requires TLS, a password or both, as real listeners do.
 ///
-/// The door is a program in another language with its own digests: a mistake of ours is not repeated in it.
+/// The proxy is written in another language with its own digests, so it does not share our bugs.
 @Suite(.timeLimit(.minutes(10))) struct SecuredBrokerTests {
     private static let door = #"""
         import base64, hashlib, hmac, json, os, socket, ssl, struct, sys, threading
@@ -110,14 +110,14 @@ import Testing
         var user = "selfheal"
         var password = "pen,cil=ä"
         var iterations = 4_096
-        /// Lets everybody in, without knowing the password.
+        /// Whether the proxy accepts every login without knowing the password.
         var forged = false
         var certificate = ""
         var key = ""
         var authorities = ""
     }
 
-    /// Two brokers behind doors, and one look at both.
+    /// Starts two brokers behind proxies, and probes both once.
     private static func look(
         _ wish: Wish,
         _ access: RunPlan.KafkaAccess,
@@ -206,11 +206,11 @@ import Testing
                 #expect(facts["answered"] == nil && facts["serving"] == nil, "\(facts)")
                 #expect(facts.problemText.contains("failed certificate verification"), "\(facts)")
             }
-            // Asked in the clear, it says what it speaks.
+            // A plain-text probe reports that the broker expects TLS.
             for facts in try await Self.look(wish, .init()) {
                 #expect(facts["serving"] == nil && facts.problemText.contains("TLS"), "\(facts)")
             }
-            // One that wants to know who connects.
+            // A broker that requires a client certificate.
             wish.authorities = certificate.certificate
             var known = trusting
             known.encryption?.certificate = certificate.certificate
@@ -243,7 +243,7 @@ import Testing
         }
     }
 
-    // Goal: whoever does not let us in says nothing of the cluster, and whoever does not know the password learns nothing of it.
+    // A rejected login yields no facts about the cluster, and a broker that does not know the password is not trusted.
     @Test func `a wrong password, another mechanism, too few rounds and a forged broker are each told`() async throws {
         var wish = Wish()
         wish.mechanism = "SCRAM-SHA-256"

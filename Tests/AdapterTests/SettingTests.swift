@@ -12,7 +12,7 @@ import Synchronization
 import SystemIO
 import Testing
 
-/// Who runs a command, where, and with what, against a real sshd and a real sudo.
+/// Tests a command's user, directory and environment, against a real sshd and a real sudo.
 @Suite(.enabled(if: SudoHost.isPossible, "needs root, to make users, and sudo"))
 struct SettingTests {
     private let host: SudoHost
@@ -128,12 +128,12 @@ struct SettingTests {
         #expect(report.standardOutput == "")
     }
 
-    // Goal: what TERM and KILL reach as the other user does not hang on the moment at which they come.
+    // TERM and KILL reach the other user's processes whenever they arrive.
     @Test func `stops come at any moment, twenty times over, and each is confirmed`() async throws {
         let engine = try self.engine()
         let inventory = try self.inventory()
         for number in 0..<20 {
-            // Only the command itself writes it: processes of the wrapper have its words in their arguments, too.
+            // Only the command itself writes this file. The wrapper's processes also have its words in their arguments.
             let begun = self.host.file("\(self.host.service)/begun.\(number)")
             let stay = number % 2 == 0 ? "sleep 4322 & sleep 4322" : "trap '' TERM; while :; do sleep 0.4322; done"
             let act = self.act(
@@ -150,7 +150,7 @@ struct SettingTests {
             await engine.stop(act.effect)
             switch await running.ending {
             case .stopped: break
-            // The stop overtook it: then it never began.
+            // The stop overtook the command, so it never started.
             case .notSent where number % 4 >= 2: break
             case let other: Issue.record("stop \(number): \(other)")
             }

@@ -106,7 +106,7 @@ import Testing
             #expect(try await store.run(run.text).summary.state == RunState.waitingForApproval.rawValue)
             #expect(try await store.setting("receipts of \(run) at here") == "known")
             #expect(founded.withLock { $0 } == 1)
-            // The same name a second time is refused, and nobody is told that it began.
+            // A duplicate run ID is refused, and no start is announced.
             await #expect(throws: StoreError.self) {
                 try await log.append(events, to: run, from: 1, update: update)
             }

@@ -4,18 +4,18 @@
 import Foundation
 import TestSupport
 
-/// A real sshd on loopback with a user that logs in and users that it may become, or not, by sudo.
+/// A real sshd on loopback, with a login user and other users that it may or may not become through sudo.
 ///
-/// Making users needs root; where the tests do not run as root, those that need this are skipped.
+/// Creating users needs root, so the tests that use this are skipped for other users.
 final class SudoHost: @unchecked Sendable {
     static let isPossible = getuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/sudo")
 
     let folder: URL
     let port: UInt16
     let login: String
-    /// May be become.
+    /// A user that the login user may become.
     let service: String
-    /// May not.
+    /// A user that the login user may not become.
     let forbidden: String
     private var daemon: pid_t?
 
@@ -30,7 +30,7 @@ final class SudoHost: @unchecked Sendable {
         self.port = UInt16.random(in: 20_000..<32_000)
         try FileManager.default.createDirectory(at: self.folder, withIntermediateDirectories: true)
         for user in [self.login, self.service, self.forbidden] {
-            // A service has no login shell, as services have none.
+            // Like real service accounts, this one has no login shell.
             let shell = user == self.login ? "/bin/sh" : "/usr/sbin/nologin"
             let home = self.folder.appending(path: user).path
             try Self.run(["/usr/sbin/useradd", "-m", "-d", home, "-s", shell, "-p", "*", user])
@@ -74,7 +74,7 @@ final class SudoHost: @unchecked Sendable {
 
     func text(_ name: String) throws -> String { try String(contentsOfFile: self.file(name), encoding: .utf8) }
 
-    /// How many processes of a user match a word in their arguments.
+    /// Returns the number of a user's processes whose arguments contain the word.
     func processes(of user: String, like word: String) -> Int {
         guard let account = getpwnam(user) else { return 0 }
         let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
@@ -87,7 +87,7 @@ final class SudoHost: @unchecked Sendable {
         }
     }
 
-    /// Without holding up those whom it waits for: tests share few threads.
+    /// Waits without blocking a thread, because the tests share only a few.
     func wait(until holds: () -> Bool) async throws {
         let end = ContinuousClock.now + .seconds(90)
         while ContinuousClock.now < end {

@@ -16,11 +16,11 @@ import Synchronization
 import SystemIO
 import Testing
 
-/// Old receipts go when a run ends: on a real sshd and on this machine, by what a real store knows.
+/// Tests that old receipts are swept when a run ends, both over a real sshd and locally, using a real store.
 @Suite struct SweepTests {
     private static let day = Milliseconds(86_400_000)
 
-    /// Days later than it is.
+    /// A clock that runs a number of days ahead.
     private final class Calendar: Sendable {
         private let days = Mutex<Int>(0)
 
@@ -38,7 +38,7 @@ import Testing
         let home: String
         let store: SQLiteStore
         let calendar = Calendar()
-        /// Nothing for this machine.
+        /// The target node, or `nil` for this machine.
         let node: Node?
         private let server: TestServer?
 
@@ -69,7 +69,7 @@ import Testing
             try? FileManager.default.removeItem(atPath: self.folder)
         }
 
-        /// The engine of one run.
+        /// Returns the engine for one run.
         func engine(_ run: RunID, term: UInt64 = 1) throws -> ReceiptCommandRunner {
             let calendar = self.calendar
             return ReceiptCommandRunner(
@@ -97,7 +97,7 @@ import Testing
             )
         }
 
-        /// A run of one command, which has ended unless it says otherwise.
+        /// Executes a run of one command, and ends the run unless `ends` is `false`.
         func run(_ run: RunID, ends: Bool = true) async throws -> (act: Action, runner: ReceiptCommandRunner) {
             let runner = try self.engine(run)
             let act = self.act(run)
@@ -132,7 +132,7 @@ import Testing
             await runner.sweep(by: StoredSweeps(store: self.store), within: .seconds(60))
         }
 
-        /// Makes a receipt as old as the calendar says that it is.
+        /// Backdates a receipt to match the calendar.
         func age(_ act: Action, days: Int) throws {
             let path = "\(self.receipts)/\(act.effect.text)/claim"
             var words = try String(contentsOfFile: path, encoding: .utf8).split(separator: " ").map(String.init)
@@ -157,7 +157,7 @@ import Testing
     func `the end of a run takes away what ended runs left behind more than a week ago`(overSSH: Bool) async throws {
         let place = try Place(overSSH: overSSH)
         let old = try await place.run("20260101-old")
-        // The first look only notes that there was one: nothing can be old yet.
+        // The first sweep only records its time, because nothing can be old yet.
         #expect(await place.sweep(old.runner) == 0)
         let open = try await place.run("20260102-open", ends: false)
         place.calendar.wait(days: 8)
@@ -166,12 +166,12 @@ import Testing
         let young = try await place.run("20260109-young")
         #expect(await place.sweep(young.runner) == 1)
         #expect(place.kept == ["20260102-open", "20260109-young"])
-        // Looked through today already.
+        // The host has already been swept today.
         #expect(await place.sweep(young.runner) == 0)
         await place.store.close()
     }
 
-    // Goal: neither the engine of a store brought back from a backup, nor one whose clock is wrong, repeats what was swept.
+    // A swept command is not repeated by an engine with a restored store or with a wrong clock.
     @Test(arguments: [true, false])
     func `what was swept is in doubt for every later engine, and is not done again`(overSSH: Bool) async throws {
         let place = try Place(overSSH: overSSH)
@@ -187,7 +187,7 @@ import Testing
             return
         }
         #expect(reason.contains("swept"))
-        // The clock goes back by a year, and so the act seems to be of the future.
+        // The clock goes back by a year, so the action appears to be in the future.
         place.calendar.wait(days: -365)
         let early = try await place.engine("20260101-old", term: 3).inquire(old.act, on: place.node)
         guard case .inDoubt = early.ending else {

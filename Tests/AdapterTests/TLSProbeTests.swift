@@ -11,13 +11,13 @@ import Testing
 
 @testable import LiveProbes
 
-/// Handshakes with OpenSSL's own server, and with what only says that it is one.
+/// Tests handshakes with the OpenSSL server, and with servers that imitate TLS.
 @Suite struct TLSProbeTests {
     private static func question(_ port: UInt16, name: String? = nil) -> ProbeRequest.Question {
         .generic(ProbeCall(.tls, ["address": "127.0.0.1:\(port)", "name": name]))
     }
 
-    /// A server of OpenSSL's with a certificate that vouches for itself.
+    /// Runs an OpenSSL server with a self-signed certificate.
     static func serving(
         _ options: [String] = [],
         days: String = "40",
@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func `a server that ends the handshake has answered, and no more is known`() async throws {
-        // Both sides want a version that the other has not.
+        // The two sides have no protocol version in common.
         try await Self.serving(["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"]) { port, certificate in
             let facts = try await ProbeBench.look(Self.question(port), trusting: certificate)
             #expect(facts["answered"] == .bool(true), "\(facts)")

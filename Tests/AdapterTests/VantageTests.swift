@@ -13,7 +13,7 @@ import Testing
 
 @testable import LiveProbes
 
-/// Nodes that are silent for us, and what another one says of them that a real sshd leads to.
+/// Tests nodes that do not answer the daemon, and are probed from a vantage host over a real sshd.
 @Suite struct VantageTests {
     @Test func `who takes connections and does not answer stays unknown, and nobody else is asked`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }

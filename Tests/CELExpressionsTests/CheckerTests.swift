@@ -4,7 +4,7 @@
 import CELExpressions
 import Testing
 
-/// A mistake: where it is, what is said, and what helps.
+/// An expected error with its location, message and help text.
 struct Mistake: Sendable, CustomTestStringConvertible {
     let text: String
     let enclosed: String

@@ -28,7 +28,7 @@ import Testing
         Row("-2.5", "-2.5"),
         Row("1.0", "1.0"),
         Row("007", "7"),
-        // Names of values.
+        // Named constants.
         Row("true", "true"),
         Row("false", "false"),
         Row("null", "null"),
@@ -74,7 +74,7 @@ import Testing
         Row("{1: 1, 1u: 2}", "error: duplicateKey"),
         Row("{1.5: 1}", "error: invalidArgument"),
         Row("{null: 1}", "error: invalidArgument"),
-        // Blanks and comments.
+        // Whitespace and comments.
         Row(" 1 +\t2\n// three\n+ 3 // end", "6"),
         Row("1\r\n+\u{c}1", "2"),
     ]

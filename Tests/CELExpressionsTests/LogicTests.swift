@@ -5,11 +5,11 @@ import CELExpressions
 import Testing
 
 @Suite struct LogicTests {
-    /// `true`, `false`, unknown, an error, and something that is no boolean.
+    /// The operands: `true`, `false`, unknown, an error and a non-boolean value.
     static let operands = ["t", "f", "u", "(1 / 0 > 0)", "one"]
 
-    // Goal: every combination of operands gives what three-valued logic with error absorption says.
-    // Method: spell the rule out once more, independently of the evaluator, and compare all 25 pairs of both operators.
+    // Every combination of operands follows three-valued logic with error absorption. The test restates the rule
+    // independently of the evaluator and compares all 25 pairs for both operators.
     @Test func `and and or follow their full truth tables`() {
         for (symbol, decisive) in [("&&", "f"), ("||", "t")] {
             for left in Self.operands {

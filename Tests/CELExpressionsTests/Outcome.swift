@@ -4,7 +4,7 @@
 import CELExpressions
 import Testing
 
-/// One row of a table: an expression and what comes of it.
+/// A table row with an expression and its expected result.
 struct Row: Sendable, CustomTestStringConvertible {
     let text: String
     /// The value as CEL would write it, or `error:` and the kind.
@@ -18,7 +18,7 @@ struct Row: Sendable, CustomTestStringConvertible {
     var testDescription: String { self.text }
 }
 
-/// What comes of an expression, as a table writes it down.
+/// Evaluates an expression and formats the result as in the tables.
 func outcome(
     _ text: String,
     _ variables: [String: CELValue] = [:],
@@ -50,12 +50,12 @@ func failure(_ text: String, _ variables: [String: CELValue] = [:]) -> CELEvalua
     }
 }
 
-/// The characters that a range of byte offsets encloses.
+/// Returns the text in a range of byte offsets.
 func slice(_ text: String, _ range: Range<Int>?) -> String? {
     range.map { String(decoding: Array(text.utf8)[$0], as: UTF8.self) }
 }
 
-/// The nodes of a practice ensemble, and names for values that are not known.
+/// The nodes of a sample ensemble, and variables with unknown values.
 enum Sample {
     static let unknown = CELValue.unknown(CELUnknown("zk2 was not observed: timed out"))
     static let otherUnknown = CELValue.unknown(CELUnknown("zk3 was not observed: refused"))
@@ -84,7 +84,7 @@ enum Sample {
         node("zk3", zxid: .int(20), zone: "c"),
     ])
 
-    /// `zk2` did not answer.
+    /// An ensemble in which `zk2` did not answer.
     static let doubtful = CELValue.list([
         node("zk1", zxid: .int(30)),
         node("zk2", serving: unknown, zxid: unknown, zone: "b"),

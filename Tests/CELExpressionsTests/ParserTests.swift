@@ -145,7 +145,7 @@ import Testing
 }
 
 @Suite struct LimitTests {
-    /// One piece of text, many times.
+    /// A piece of text repeated many times.
     struct Repetition: Sendable, CustomTestStringConvertible {
         let piece: String
         let count: Int
@@ -196,8 +196,8 @@ import Testing
         }
     }
 
-    // Goal: no text crashes the lexer, the parser or the checker, and every range lies within the text.
-    // Method: 3,000 texts drawn from fragments and from bytes by one generator with a fixed seed, plus long ones.
+    // No input crashes the lexer, parser or checker, and every range lies within the input. The test generates 3,000
+    // deterministic inputs from fragments and bytes, plus some long ones.
     @Test func `garbage gives problems and nothing else`() {
         var state: UInt64 = 0x9e37_79b9_7f4a_7c15
         func next(below bound: Int) -> Int {

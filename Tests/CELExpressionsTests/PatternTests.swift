@@ -35,7 +35,7 @@ import Testing
         #expect(outcome("t.matches(p)", ["p": .string(pattern), "t": .string(text)]) == "false")
     }
 
-    /// The mistake is what the marks enclose.
+    /// Invalid patterns, each with the text that the error marks.
     static let mistakes: [(pattern: String, mistake: String, message: String)] = [
         ("a(b", "(", "'(' is never closed"),
         ("a)b", ")", "')' closes nothing"),
@@ -83,8 +83,8 @@ import Testing
         #expect(problem.range == 21..<22)
     }
 
-    // Goal: nobody can stop the engine with a pattern.
-    // Method: patterns on which a search that goes back takes exponential time, and large repetitions.
+    // A pattern cannot stall the engine. The inputs are patterns that take exponential time with backtracking, and
+    // large repetitions.
     @Test(arguments: [
         "(a+)+$", "(a|a)*b", "(a|aa)+$", "(?:a?){30}a{30}b", "(.*)(.*)(.*)(.*)x", "([a-z]+)*[0-9]",
     ])

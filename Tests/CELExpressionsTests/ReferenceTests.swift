@@ -236,7 +236,7 @@ import Testing
 }
 
 extension [String] {
-    /// Some other order, the same every time.
+    /// Returns the elements in a different but deterministic order.
     fileprivate func shuffledByLength() -> [String] {
         self.sorted { (String($0.reversed()), $0) > (String($1.reversed()), $1) }
     }

@@ -4,7 +4,8 @@
 import CELExpressions
 import Testing
 
-/// What the specification's own sections demand, in cases of our own; messages of protocol buffers aside.
+/// Tests the requirements of each section of the specification with original cases, except for protocol buffer
+/// messages.
 @Suite struct SpecificationTests {
     static let sections: [(name: String, rows: [Row])] = [
         ("basic", basic), ("comparisons", comparisons), ("numbers", numbers), ("logic", logic),

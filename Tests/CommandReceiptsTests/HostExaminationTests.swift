@@ -4,7 +4,9 @@
 import CommandReceipts
 import Testing
 
-/// What a host answers of itself; that it answers so is tested against real servers.
+/// Tests the parsing of a host's self-report.
+///
+/// Other tests check the report against real servers.
 @Suite struct HostExaminationTests {
     private static let nonce = "0123456789abcdef"
 

@@ -6,10 +6,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Generated values arrive byte for byte, through every shell that targets have.
+/// Tests that generated values arrive byte for byte through every supported shell.
 ///
-/// Ten thousand for each shell, a hundred thousand with `SELFHEAL_TORTURE` set; many travel in one program, as words of its
-/// command, and a few as variables and input.
+/// Each shell gets ten thousand values, or a hundred thousand with `SELFHEAL_TORTURE` set. Most are passed as
+/// arguments, many per program, and a few as variables and input.
 @Suite struct ParameterTests {
     static let count = ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] == nil ? 10_000 : 100_000
     private static let pieces = [
@@ -19,7 +19,7 @@ import Testing
         "\u{202E}", "\u{7F}", "'\\''", "EOF", "$'\\x41'", "\\c", "--help", "/", ".",
     ]
 
-    /// Every byte but NUL, shell syntax, leading dashes, text of several bytes, and bytes that are no text.
+    /// Generates a value from any byte except NUL, shell syntax, leading dashes, multibyte text and invalid UTF-8.
     private static func value(_ generator: inout TestSupport.SeededGenerator) -> [UInt8] {
         let length = Int.random(in: 0..<12, using: &generator)
         var bytes: [UInt8] = Int.random(in: 0..<4, using: &generator) == 0 ? [UInt8(ascii: "-")] : []
@@ -59,7 +59,7 @@ import Testing
         let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-words-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
-        // The shell in question is the login's, and the one that reads the program.
+        // The shell under test is both the login shell and the one that reads the program.
         let words = shell.split(separator: " ").map(String.init)
         let link = folder.appending(path: "sh")
         let program = try #require(

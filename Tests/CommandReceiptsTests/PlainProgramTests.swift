@@ -5,7 +5,7 @@ import CommandReceipts
 import Foundation
 import Testing
 
-/// Commands without a receipt, and scripts with a `#!` line, in every shell.
+/// Tests commands without a receipt, and scripts with a `#!` line, in every shell.
 @Suite struct PlainProgramTests {
     private static let nonce = "n0ncen0ncen0ncen0nce"
 
@@ -13,7 +13,7 @@ import Testing
         var script = try program.script(nonce: Self.nonce)
         script.commandLine = "exec 2>\"$HOME/errors\"; printf noise; printf noise >&2; " + script.commandLine
         var parser = PlainAnswerParser(nonce: Self.nonce, outputLimit: 1_000)
-        // Byte by byte, so that every marker is cut at every place.
+        // Feed one byte at a time, so that every marker is split at every position.
         for byte in try host.spawn(script).raw().bytes {
             parser.consume([byte], from: .standardOutput)
         }
@@ -54,7 +54,7 @@ import Testing
         #expect(result.standardOutput.tail.suffix(5).elementsEqual("2000\n".utf8))
     }
 
-    // The channel closes only when no process holds it, so an answer proves that the children are gone too.
+    // The channel closes only when no process holds it, so a response proves that the children have exited too.
     @Test(arguments: HostShell.installed)
     func `a timeout kills the whole session, even what ignores TERM`(shell: HostShell) throws {
         var program = self.program("trap '' TERM; sleep 600 & sleep 600", timeout: .milliseconds(300))

@@ -113,7 +113,7 @@ import Testing
     func `a line that is not ours is doubt, never a guess`(line: String) {
         let report = self.parse(Self.frames(["@hello 1\n", "@\(line)\n", "@answer done 0 exited\n"]))
         if line == "out of order" {
-            // Words after a known one are room for later versions.
+            // Extra words after a known one are reserved for later versions.
             #expect(report.answer == .done(ReceiptEnding(status: 0, cause: .exited)))
         } else {
             guard case .doubt(.unreadable) = report.answer else {

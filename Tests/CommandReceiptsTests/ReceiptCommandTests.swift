@@ -4,7 +4,7 @@
 import CommandReceipts
 import Testing
 
-/// What is refused before anything is sent.
+/// Tests the commands that are rejected before anything is sent.
 @Suite struct ReceiptCommandTests {
     private func code(_ change: (inout ReceiptCommand) -> Void) throws -> ReceiptError.Code? {
         var command = ReceiptCommand(id: try ReceiptID("run-1.step"), words: ["true"], budget: .seconds(1))

@@ -6,7 +6,7 @@ import Foundation
 import Glibc
 import Testing
 
-/// A disk that cannot take a receipt.
+/// Tests hosts whose disk cannot store a receipt.
 @Suite struct ReceiptDiskTests {
     @Test func `a folder that cannot be made is refused, with the system's reason`() throws {
         let host = try TargetHost()
@@ -36,8 +36,8 @@ import Testing
         }
     }
 
-    // Goal: without room for its receipt a command does not run, and one that runs gets its status even so.
-    // Method: a file system of one megabyte, filled to the last page.
+    // A command does not run without space for its receipt, and a running command still gets its status recorded. The
+    // test fills a one-megabyte file system completely.
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed)
     func `on a full disk nothing starts, and what had started is recorded`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -86,7 +86,7 @@ import Testing
     }
 }
 
-/// A file system of one megabyte, mounted as long as this lives.
+/// A one-megabyte file system that stays mounted for the lifetime of this object.
 final class Volume {
     static var isPossible: Bool {
         geteuid() == 0
@@ -113,7 +113,9 @@ final class Volume {
         try #require(errno == ENOSPC)
     }
 
-    /// Grows the volume rather than removing the ballast: near its limit a tmpfs counts freed pages late.
+    /// Grows the volume.
+    ///
+    /// Removing the filler would not work reliably, because a nearly full tmpfs accounts for freed pages late.
     func makeRoom() throws {
         let result = mount("tmpfs", self.path, "tmpfs", UInt(MS_REMOUNT), "size=8m")
         try #require(result == 0)

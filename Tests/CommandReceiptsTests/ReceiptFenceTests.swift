@@ -6,7 +6,7 @@ import Foundation
 import Glibc
 import Testing
 
-/// What a host refuses, and what it admits not to know.
+/// Tests the requests that a host refuses, and the cases in which it reports an unknown outcome.
 @Suite struct ReceiptFenceTests {
     @Test(arguments: HostShell.installed)
     func `an older term is refused by every verb, a newer one is taken up`(shell: HostShell) throws {
@@ -42,7 +42,7 @@ import Testing
         let host = try TargetHost(shell)
         let wrapper = try host.opened(term: 1)
         let command = try ReceiptOnceTests.ledger(host, "race")
-        // The newer engine speaks while the older's claim is on its way to the disk.
+        // The newer engine records its term while the older engine's claim is being written.
         let script = try Sabotage.apply(
             [("h_launch() {\n", "h_launch() {\nprintf '' >\"$h_s/.terms/2\"\n")],
             to: wrapper.start(command)
@@ -62,7 +62,7 @@ import Testing
         #expect(try host.start(command, wrapper).answer == .refused(.budgetSpent))
         #expect(try host.ask(command.id, wrapper).answer == .never(sealed: false))
 
-        // The disk took an hour: pretend to have arrived that much earlier.
+        // Simulate a disk that took an hour by backdating the arrival time.
         var slow = try ReceiptOnceTests.ledger(host, "slow")
         slow.budget = .seconds(10)
         let script = try Sabotage.apply(

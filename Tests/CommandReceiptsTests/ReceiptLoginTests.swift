@@ -7,10 +7,10 @@ import Testing
 
 private let zsh = "/bin/zsh"
 
-/// zsh as the login shell: it reads `.zshenv` before every command, whatever that file does.
+/// Tests zsh as the login shell, which reads `.zshenv` before every command.
 @Suite(.enabled("zsh is not installed") { FileManager.default.isExecutableFile(atPath: zsh) })
 struct ReceiptLoginTests {
-    /// Files that say, set or go somewhere, and leave the shell one that runs commands.
+    /// Startup files that print, set options or change directory, but still let the shell run commands.
     static let odd = [
         "print -r -- 'hello 1'; print -r -- 'answer refused shell rubbish'; print -rn -- 'no end of line'",
         "setopt ERR_EXIT ERR_RETURN XTRACE NO_NOMATCH KSH_ARRAYS CSH_NULL_GLOB EXTENDED_GLOB GLOB_SUBST SH_WORD_SPLIT NO_BANG_HIST",
@@ -19,7 +19,7 @@ struct ReceiptLoginTests {
         "print -r -- complaint >&2; false", "return 1; }",
     ]
 
-    /// Files with which the line that we send does not come to its shell.
+    /// Startup files that prevent the command line from reaching its shell.
     static let broken = [
         "exec print gone", "exit 3", "alias exec='print taken:'", "alias sh='print taken:'; alias -g sh='print taken:'",
         "PATH=/nonexistent",

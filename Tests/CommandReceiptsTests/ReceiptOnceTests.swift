@@ -6,9 +6,9 @@ import Foundation
 import Glibc
 import Testing
 
-/// A command happens at most once, whatever is sent twice, late, in part or while the connection breaks.
+/// Tests that a command runs at most once, even if it is sent twice, late, partially or over a failing connection.
 @Suite struct ReceiptOnceTests {
-    /// Appends a line to a ledger: what the world has seen of a command.
+    /// Returns a command that appends a line to a ledger, which records the command's real executions.
     static func ledger(_ host: TargetHost, _ id: String, then script: String = "") throws -> ReceiptCommand {
         try host.command(id, ReceiptCommand.script("echo \(id) >>'\(host.file("ledger"))'; echo printed; \(script)"))
     }
@@ -87,15 +87,15 @@ import Testing
         #expect(rest.standardOutput.head == Array("after\n".utf8))
     }
 
-    // Goal: a program that arrives in part does nothing.
-    // Method: cut it at many places, among them every one near its end, and look for traces on the host.
+    // A partially received program does nothing. The test truncates it at many positions, including all near its end,
+    // and checks the host for traces.
     @Test(arguments: HostShell.installed)
     func `a program cut short does nothing`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.wrapper()
         let command = try Self.ledger(host, "cut")
         var script = try wrapper.start(command)
-        // Creating the store would be a trace, too.
+        // Creating the store would also be a trace.
         script.standardInput = try Sabotage.apply([("h_create=''", "h_create='1'")], to: script).standardInput
         let whole = script.standardInput
         let cuts =
@@ -127,8 +127,8 @@ import Testing
         #expect(try heard.line() == "alive")
     }
 
-    // Goal: at whatever moment the connection dies, the restarted engine's answer and the world agree.
-    // Method: kill the connection after a random time, ask and seal, follow what runs, and compare with the ledger.
+    // Whenever the connection dies, the restarted engine's answer matches what happened. The test kills the connection
+    // after a random delay, queries and seals the receipt, follows a running command, and compares with the ledger.
     @Test(arguments: HostShell.installed)
     func `a connection killed at any moment leaves a truthful answer`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -148,7 +148,7 @@ import Testing
                 answer = try host.send(wrapper.attach(command.id, patience: .seconds(60)), wrapper).answer
             }
             switch answer {
-            // How long a start takes changes with what else the machine does, so the moments follow it.
+            // Start time depends on the machine's load, so adapt the delay to it.
             case .never(sealed: true):
                 never += 1
                 span = span * 5 / 4
@@ -162,8 +162,8 @@ import Testing
         #expect(never > 0 && !done.isEmpty, "the moments must lie on both sides of the start")
     }
 
-    // Goal: the tests above would notice if the claim were gone.
-    // Method: take the locks out of the program one after the other and count what the ledger saw.
+    // The tests above would detect a missing claim. This test removes the program's locks one by one and counts the
+    // ledger entries.
     @Test(arguments: HostShell.installed)
     func `without its claim the command would run twice, and the ledger shows it`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -188,7 +188,7 @@ import Testing
     }
 }
 
-/// Plants a fault in a program.
+/// Injects a fault into a program.
 enum Sabotage {
     static func apply(_ faults: [(String, String)], to script: RemoteScript) throws -> RemoteScript {
         var text = String(decoding: script.standardInput, as: UTF8.self)

@@ -82,8 +82,8 @@ import Testing
         #expect(report.standardOutput == ReceiptOutput())
     }
 
-    // Goal: no value a runbook can hold is changed on its way.
-    // Method: 100,000 generated values in commands of 20,000, read back from the kernel's own copy of the arguments.
+    // No value that a runbook can hold is altered in transit. The test sends 100,000 generated values in commands of
+    // 20,000, and reads them back from the kernel's copy of the arguments.
     @Test(arguments: HostShell.installed)
     func `a hundred thousand generated values arrive byte for byte`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -167,8 +167,8 @@ import Testing
         #expect(report.standardError == ReceiptOutput(head: Array((1...30).map { "\($0)\n" }.joined().utf8)))
     }
 
-    // Goal: a chatty command neither fills the disk nor dies of it.
-    // Method: write 20 MB, wait to be cut, write on, end; the file must be small and both ends right.
+    // A verbose command neither fills the disk nor is killed. The test writes 20 MB, waits for truncation, writes more
+    // and exits. The file must be small, with the correct head and tail.
     @Test(arguments: HostShell.installed)
     func `output that grows too large is cut under the command's feet`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -204,7 +204,7 @@ import Testing
     }
 }
 
-/// The same numbers on every run: splitmix64.
+/// A deterministic splitmix64 generator.
 struct SeededGenerator {
     private var state: UInt64
 
@@ -221,7 +221,7 @@ struct SeededGenerator {
     }
 }
 
-/// Makes values that shells like to misread.
+/// Generates values that shells tend to misinterpret.
 struct ValueGenerator {
     private static let pieces: [[UInt8]] =
         [

@@ -5,9 +5,9 @@ import CommandReceipts
 import Foundation
 import Testing
 
-/// Ending a command, and being sure that it has ended.
+/// Tests stopping a command and confirming that it has stopped.
 @Suite struct ReceiptStopTests {
-    /// Whether a process is there and is not a corpse that nobody has collected.
+    /// Returns whether a process exists and is not a zombie.
     static func lives(_ process: String) -> Bool {
         guard let line = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8) else {
             return false
@@ -15,7 +15,7 @@ import Testing
         return !(line.split(separator: ")").last ?? "").hasPrefix(" Z")
     }
 
-    /// A command that reports its processes' numbers and then stays.
+    /// Returns a command that reports its process IDs and then keeps running.
     static func staying(_ host: TargetHost, _ id: String, _ script: String) throws -> (ReceiptCommand, Fifo) {
         let ready = try host.fifo("ready-\(id)")
         return (try host.command(id, ReceiptCommand.script("R='\(ready)'\n" + script)), ready)
@@ -147,7 +147,7 @@ import Testing
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "reused")
         _ = try host.start(command, wrapper)
-        // As if the supervisor had died before it wrote the status, and this test had got the command's number.
+        // Simulate a supervisor that died before writing the status, with the command's process ID reused by this test.
         try FileManager.default.removeItem(atPath: host.file(host.receipt(command.id, "status")))
         let here = ProcessInfo.processInfo.processIdentifier
         try "v1 \(here) 1 \(here) 1 \(here) .\n"

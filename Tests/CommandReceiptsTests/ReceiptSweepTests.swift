@@ -6,7 +6,7 @@ import Foundation
 import Testing
 
 @Suite struct ReceiptSweepTests {
-    /// Makes a receipt look as if it had been claimed earlier in this boot, or in another.
+    /// Makes a receipt appear to have been claimed earlier in this boot, or in another boot.
     private func age(_ host: TargetHost, _ id: ReceiptID, by duration: Duration, boot: String? = nil) throws {
         let claim = host.receipt(id, "claim")
         var words = host.read(claim).split(separator: " ").map(String.init)
@@ -42,7 +42,7 @@ import Testing
             try self.age(host, ReceiptID(name), by: Self.week)
         }
         try self.age(host, ReceiptID("a.before.1"), by: Self.week, boot: "before")
-        // The host went down before this one's end was written.
+        // The host went down before this command's end was written.
         try self.age(host, ReceiptID("a.cut.1"), by: Self.week, boot: "before")
         try FileManager.default.removeItem(atPath: host.file(host.receipt(ReceiptID("a.cut.1"), "status")))
 
@@ -58,7 +58,7 @@ import Testing
         #expect(front.report(wrapper).answer == ReceiptOnceTests.fine)
     }
 
-    // Goal: a receipt that is gone never passes for a command that never ran, whatever the clocks say.
+    // A swept receipt is never mistaken for a command that did not run, regardless of the clocks.
     @Test(arguments: HostShell.installed)
     func `what was swept is in doubt when asked for, is not started again, and is not sealed`(shell: HostShell) throws {
         let host = try TargetHost(shell)
@@ -75,7 +75,7 @@ import Testing
         #expect(try host.start(command, wrapper).answer == .refused(.sealed(because: "swept")))
         #expect(host.lines("ledger") == ["run.step.1"])
         #expect(try self.left(host).isEmpty)
-        // Another run is not concerned.
+        // Other runs are not affected.
         #expect(try host.start(ReceiptOnceTests.ledger(host, "runs.step.1"), wrapper).answer == ReceiptOnceTests.fine)
     }
 
@@ -178,7 +178,7 @@ import Testing
         let id = try ReceiptID("run.step.1")
         _ = try host.start(ReceiptOnceTests.ledger(host, id.text), wrapper)
         try self.age(host, id, by: Self.week)
-        // A file in the place of the folder stops root, too.
+        // A file in place of the directory also stops root.
         #expect(FileManager.default.createFile(atPath: "\(host.folder)/.swept", contents: nil))
         guard case .refused(.storeUnwritable) = try host.send(wrapper.sweep([ReceiptID("run")]), wrapper).answer else {
             Issue.record("it could not say so")

@@ -7,7 +7,7 @@ import Glibc
 import Synchronization
 import Testing
 
-/// The shells that a target's `sh` may be.
+/// The shells that a target may use as `sh`.
 enum HostShell: String, CaseIterable, CustomTestStringConvertible {
     case dash
     case bash
@@ -17,7 +17,9 @@ enum HostShell: String, CaseIterable, CustomTestStringConvertible {
         ["/bin/", "/usr/bin/"].map { $0 + self.rawValue }.first { FileManager.default.isExecutableFile(atPath: $0) }
     }
 
-    /// dash and bash are on every Debian; busybox is tested where it is installed.
+    /// The installed shells.
+    ///
+    /// Every Debian has dash and bash, and busybox is tested if present.
     static var installed: [HostShell] {
         Self.allCases.filter { $0.path != nil }
     }
@@ -27,7 +29,7 @@ enum HostShell: String, CaseIterable, CustomTestStringConvertible {
     }
 }
 
-/// A pretend target: a home folder and a shell of its own on this machine.
+/// A fake target with its own home directory and shell on this machine.
 final class TargetHost {
     let shell: HostShell
     let home: String
@@ -107,7 +109,7 @@ final class TargetHost {
         )
     }
 
-    /// Opens the store and gives a wrapper that knows it.
+    /// Opens the store and returns a wrapper for it.
     func opened(term: UInt64 = 1) throws -> ReceiptWrapper {
         let wrapper = try self.wrapper(term: term)
         let report = try self.send(wrapper.open(), wrapper)
@@ -115,7 +117,7 @@ final class TargetHost {
         return try self.wrapper(term: term, incarnation: #require(report.store).incarnation)
     }
 
-    /// Starts what the transport would start: the login shell with our line.
+    /// Starts the login shell with the command line, as the transport would.
     func spawn(
         _ script: RemoteScript,
         login: String? = nil,
@@ -156,9 +158,9 @@ final class TargetHost {
         ReceiptCommand(id: try ReceiptID(id), words: words, budget: budget, grace: .seconds(2))
     }
 
-    /// A fifo that a command can wait on or report to, so that no test has to sleep.
+    /// Creates a FIFO that a command can wait on or report to, so that tests need not sleep.
     ///
-    /// Held open here for both directions: then neither side ever waits for the other to open it.
+    /// The FIFO is held open in both directions, so neither side blocks when opening it.
     func fifo(_ name: String) throws -> Fifo {
         let fifo = try Fifo(self.file(name))
         self.fifos.withLock { $0.append(fifo) }
@@ -167,7 +169,7 @@ final class TargetHost {
 }
 
 final class Fifo: Sendable, CustomStringConvertible {
-    /// Far longer than anything here takes; a test that waits this long has failed.
+    /// A timeout that only a failing test reaches.
     private static let patienceMilliseconds: Int32 = 60_000
 
     let description: String
@@ -197,20 +199,20 @@ final class Fifo: Sendable, CustomStringConvertible {
         return String(decoding: bytes.dropLast(), as: UTF8.self)
     }
 
-    /// Lets whoever reads a line go on.
+    /// Unblocks a process that is reading a line.
     func release() throws {
         try #require(write(self.handle, "\n", 1) == 1)
     }
 }
 
-/// The process a transport starts on the host, with its channel.
+/// The process that a transport starts on the host, with its channel.
 final class Front {
     let process: pid_t
     private let output: FileHandle
     private var status: Int32??
     private static let spawning = NSLock()
 
-    /// The child starts with the signals in `blocked` blocked, as a careless transport leaves them.
+    /// Starts the process with the signals in `blocked` blocked, as a careless transport would.
     init(
         executable: String,
         arguments: [String],
@@ -218,7 +220,8 @@ final class Front {
         input: [UInt8],
         blocked: [Int32] = []
     ) throws {
-        // Between a pipe and its mark another test's child could inherit it, and hold our channel open.
+        // Between creating a pipe and marking it close-on-exec, another test's child could inherit it and hold the
+        // channel open.
         Self.spawning.lock()
         defer { Self.spawning.unlock() }
         let entry = Pipe()
@@ -263,14 +266,14 @@ final class Front {
         try entry.fileHandleForReading.close()
         let writer = entry.fileHandleForWriting
         Thread.detachNewThread {
-            // A shell that refuses our line has gone before it reads.
+            // A shell that rejects the command line exits before reading.
             signal(SIGPIPE, SIG_IGN)
             try? writer.write(contentsOf: Data(input))
             try? writer.close()
         }
     }
 
-    /// The exit status, or `nil` for a death by signal.
+    /// Returns the exit status, or `nil` if a signal killed the process.
     private func reap() -> Int32? {
         if let status = self.status {
             return status
@@ -282,7 +285,9 @@ final class Front {
         return status
     }
 
-    /// Reads to the end of the channel, which is when sshd would close it: nobody may hold it open.
+    /// Reads until the end of the channel, when sshd would close it.
+    ///
+    /// No process may hold it open.
     func raw() -> (bytes: [UInt8], status: Int32?) {
         let bytes = [UInt8](self.output.readDataToEndOfFile())
         return (bytes, self.reap())
@@ -295,7 +300,7 @@ final class Front {
         return parser.finish(exitStatus: status)
     }
 
-    /// Cuts the connection the hard way.
+    /// Kills the connection abruptly.
     func kill() {
         Glibc.kill(self.process, SIGKILL)
         _ = self.reap()

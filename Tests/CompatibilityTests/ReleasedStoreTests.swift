@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    /// Fields that hold sentences for people, which may be reworded.
+    /// Fields with human-readable text, which may be reworded.
     private static let sentences: Set = ["then", "text", "verdict"]
 
     /// The paths at which the current output lost or changed something.

@@ -6,7 +6,7 @@ import Foundation
 import Testing
 
 @Suite struct ControlMisuseTests {
-    /// Three clients that say half of something or nothing.
+    /// Returns three clients that send a partial request or nothing.
     private static func halfOpen(_ path: String) throws -> [RawClient] {
         let silent = try RawClient(path)
         let header = try RawClient(path)
@@ -26,7 +26,7 @@ import Testing
         await server.stop()
     }
 
-    // Nobody honest takes part: on a busy machine they would be too slow for this limit as well.
+    // No well-behaved client takes part, because on a busy machine it would exceed this limit too.
     @Test func `half-open clients are hung up on`() async throws {
         let place = try TemporarySocket()
         var limits = ControlLimits.patient
@@ -64,7 +64,7 @@ import Testing
         let client = try RawClient(place.path)
         client.send([0, 0, 0, 1, 0x31])
         for await _ in ended {}
-        // It is the server that hung up, not this end.
+        // Keep the client alive to prove that the server closed the connection.
         withExtendedLifetime(client) {}
         await server.stop()
     }

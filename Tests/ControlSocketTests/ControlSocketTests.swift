@@ -76,7 +76,7 @@ import Testing
         let place = try TemporarySocket()
         let none = await controlError { _ = try ControlClient.connect(path: place.path) }
         #expect(none?.code == .noEngine)
-        // What a crash leaves behind: a socket's name, and nobody behind it.
+        // Simulate a crash, which leaves a socket file without a listener.
         let server = try place.startEcho()
         try FileManager.default.moveItem(atPath: place.path, toPath: place.path + ".kept")
         await server.stop()
@@ -147,7 +147,7 @@ import Testing
         let huge = [UInt8](repeating: 0, count: (256 << 10) + 1)
         let here = await controlError { _ = try await client.request(huge, timeout: patience) }
         #expect(here?.code == .refused)
-        // A client that believes in larger requests.
+        // A client with a larger request limit than the server.
         var limits = ControlLimits.patient
         limits.requestBytes = 1 << 24
         let generous = try ControlClient.connect(path: place.path, limits: limits)

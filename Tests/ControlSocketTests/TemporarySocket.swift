@@ -5,7 +5,7 @@ import ControlSocket
 import Foundation
 import Testing
 
-/// A folder for one test's control socket, removed with the value.
+/// A directory for one test's control socket, removed on deinitialization.
 final class TemporarySocket: Sendable {
     let folder: String
 
@@ -25,7 +25,7 @@ final class TemporarySocket: Sendable {
         try? FileManager.default.removeItem(atPath: self.folder)
     }
 
-    /// A server that answers with what it was asked.
+    /// Starts a server that echoes each request.
     func startEcho(limits: ControlLimits = .patient) throws -> ControlServer {
         try self.start(limits: limits) { request, _ in .single(request.body) }
     }
@@ -38,11 +38,11 @@ final class TemporarySocket: Sendable {
     }
 }
 
-/// How long anything may take here; only a failing test waits for it.
+/// A timeout that only a failing test reaches.
 let patience = Duration.seconds(60)
 
 extension ControlLimits {
-    /// Hangs up on nobody because the machine is busy.
+    /// Limits that are generous enough for a busy machine.
     static var patient: ControlLimits {
         var limits = ControlLimits()
         limits.requestTime = patience
@@ -51,7 +51,7 @@ extension ControlLimits {
     }
 }
 
-/// A client that does not keep to the protocol.
+/// A client that can violate the protocol.
 final class RawClient {
     private let descriptor: Int32
 
@@ -76,7 +76,7 @@ final class RawClient {
         _ = Glibc.send(self.descriptor, bytes, bytes.count, Int32(MSG_NOSIGNAL))
     }
 
-    /// Blocks until the server hangs up, and returns everything it sent before.
+    /// Blocks until the server closes the connection, and returns everything it sent.
     func readToEnd() async -> [UInt8] {
         let descriptor = self.descriptor
         return await withCheckedContinuation { continuation in
@@ -92,7 +92,7 @@ final class RawClient {
     }
 }
 
-/// What a call threw, if it threw.
+/// Returns the error that the body threw, if any.
 func controlError(_ body: () async throws -> Void) async -> ControlError? {
     do {
         try await body()

@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 
 @Suite struct CronScheduleTests {
-    // MARK: Reading
+    // MARK: Parsing
 
     @Test(arguments: [
         ("", 0..<0, "no fields"), ("30 3 * *", 0..<8, "4 fields"), ("15 30 3 * * sun", 0..<2, "second"),
@@ -46,7 +46,7 @@ import Testing
         ("0 12 29 2 *", "2026-01-01T00:00:00Z", "2028-02-29T12:00:00Z"),
         ("0 12 29 2 *", "2097-01-01T00:00:00Z", "2104-02-29T12:00:00Z"),
         ("*/15 8-18/2 * * mon-fri", "2026-11-20T18:45:00Z", "2026-11-23T08:00:00Z"),
-        // Of two days that are given, either is enough; of one, it alone counts.
+        // If both day fields are restricted, either may match. If only one is, it alone counts.
         ("0 0 13 * fri", "2026-11-21T00:00:00Z", "2026-11-27T00:00:00Z"),
         ("0 0 13 * *", "2026-11-21T00:00:00Z", "2026-12-13T00:00:00Z"),
         ("0 0 * * 7", "2026-11-21T00:00:00Z", "2026-11-22T00:00:00Z"),
@@ -97,7 +97,7 @@ import Testing
         #expect(throws: CronSchedule.ParseError.self) { try schedule.timezone(beside: "Asia/Tokyo") }
     }
 
-    // MARK: When clocks are set
+    // MARK: Daylight saving time
 
     @Test func `a time that is skipped comes when clocks have been set, and one that is shown twice comes once`() throws
     {
@@ -120,14 +120,14 @@ import Testing
             schedule.next(after: try Zones.moment("2026-10-25T00:30:00Z"), in: berlin)
                 == (try Zones.moment("2026-10-26T01:30:00Z"))
         )
-        // What comes in every hour goes by time that passes.
+        // An hourly schedule follows elapsed time.
         let hourly = try CronSchedule("30 * * * *")
         let begin = try Zones.moment("2026-10-24T22:00:00Z")
         let end = try Zones.moment("2026-10-25T03:00:00Z")
         #expect(hourly.due(after: begin, through: end, in: berlin)?.count == 5)
     }
 
-    /// A field as its text and the numbers that it means, made apart from the reader.
+    /// Generates a field's text and its values, independently of the parser.
     private static func field(
         _ range: ClosedRange<Int>,
         _ dice: inout Dice
@@ -150,9 +150,9 @@ import Testing
         }
     }
 
-    // Goal: the next time is right wherever clocks are set, whatever the fields.
-    // Method: walk three days minute by minute around a change, with Foundation to say what clocks show, and write down what comes by the rules
-    // of the page; then ask for one time after the other.
+    // The next time is correct across clock changes for any fields. The test walks minute by minute through three days
+    // around a change, using Foundation for local time, collects the matches by the documented rules, and compares them
+    // with the schedule's.
     @Test(arguments: Zones.names)
     func `times are those that a walk minute by minute finds`(name: String) throws {
         let rules = try Zones.rules(name)
@@ -166,7 +166,7 @@ import Testing
             let begin = Int64(change.timeIntervalSince1970) / 60 * 60 - 86_400
             let clock = Walk(from: begin - 86_400, minutes: 4 * 1_440, zone)
             let fields = [0...59, 0...23, 1...31, 1...12, 0...6].map { Self.field($0, &dice) }
-            // Most days do not fit three fields by chance, and there would be nothing to compare.
+            // Few days match three random fields, which would leave nothing to compare.
             let isAnyDay = round % 2 == 0
             let text = fields.enumerated().map { isAnyDay && $0 > 1 ? "*" : $1.text }.joined(separator: " ")
             guard let schedule = try? CronSchedule(text) else {
@@ -204,7 +204,7 @@ import Testing
     }
 }
 
-/// Month, day and weekday, asked of Foundation once for each day.
+/// A cache of month, day and weekday, computed by Foundation once per day.
 private enum Days {
     private static let calendar = {
         var calendar = Calendar(identifier: .gregorian)
@@ -226,10 +226,10 @@ private enum Days {
     }
 }
 
-/// What clocks show, minute by minute.
+/// The local time for each minute of a period.
 private struct Walk {
     struct Shown: Hashable {
-        /// Minutes, counted as if clocks there were UTC.
+        /// The local time in minutes, counted as if it were UTC.
         let civil: Int64
 
         private var parts: DateComponents { Days.parts(of: self.civil / 1_440) }

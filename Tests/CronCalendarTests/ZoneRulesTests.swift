@@ -7,8 +7,8 @@ import RunVocabulary
 import Testing
 
 @Suite struct ZoneRulesTests {
-    // Goal: clocks show what the system says they show, in the past and long after the last transition of the file.
-    // Method: compare the civil time with Foundation's at random moments between 1950 and 2090, and around each time that clocks are set.
+    // Local times match the system's, both in the past and long after the file's last transition. The test compares
+    // with Foundation at random instants between 1950 and 2090, and around each transition.
     @Test(arguments: Zones.names)
     func `clocks show what Foundation says`(name: String) throws {
         let rules = try Zones.rules(name)
@@ -40,7 +40,7 @@ import Testing
         let whole = Array(try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/Europe/Berlin")))
         var refused = 0
         for length in 0..<whole.count {
-            // Without its last line it may still be whole, with a rule that is missing.
+            // Without its last line, the file may still be valid, only without a rule.
             refused += (try? ZoneRules(name: "cut", file: Array(whole[..<length]))) == nil ? 1 : 0
         }
         #expect(refused > whole.count * 9 / 10)

@@ -5,9 +5,12 @@ import CronCalendar
 import Foundation
 import RunVocabulary
 
-/// Zones of the system's database, which these tests need (`tzdata`).
+/// Time zones from the system database.
+///
+/// These tests need `tzdata`.
 enum Zones {
-    /// North and south, half hours, a clock that is set by half an hour, one that is set by law alone, and none at all.
+    /// Zones in both hemispheres, with half-hour offsets, a half-hour shift, shifts without a regular rule, and no
+    /// shifts.
     static let names = [
         "UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "America/Santiago", "Asia/Kolkata",
         "Africa/Casablanca", "Pacific/Apia", "Pacific/Chatham", "America/St_Johns",
@@ -18,14 +21,14 @@ enum Zones {
         return try ZoneRules(name: name, file: Array(bytes))
     }
 
-    /// A moment such as `2026-03-29T01:00:00Z`.
+    /// Parses an instant such as `2026-03-29T01:00:00Z`.
     static func moment(_ text: String) throws -> Instant {
         let date = try Date(text, strategy: .iso8601)
         return Instant(milliseconds: Int64(date.timeIntervalSince1970) * 1_000)
     }
 }
 
-/// The same numbers in every run.
+/// A deterministic random number generator.
 struct Dice: RandomNumberGenerator {
     var state: UInt64
 

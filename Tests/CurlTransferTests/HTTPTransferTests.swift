@@ -85,8 +85,8 @@ import Testing
         #expect(connections.withLock { $0 } == [0, 0, 1, 2])
     }
 
-    // Goal: libcurl's own repetition never sends an act twice.
-    // Method: a connection is kept, then the server takes the next request and hangs up without a word.
+    // The automatic retry in libcurl never sends an action twice. The server reads the next request on a reused
+    // connection and closes it without responding.
     @Test func `an act that is met with silence is not sent again`() async throws {
         let requests = Mutex<[String]>([])
         let server = try ScriptedServer { connection, _ in
@@ -359,7 +359,7 @@ import Testing
     }
 }
 
-/// Lends a driver and shuts it down afterwards.
+/// Calls the body with a driver, and shuts the driver down afterwards.
 func withTransfer<Value>(
     limits: CurlTransfer.Limits = .init(),
     _ body: (CurlTransfer) async throws -> Value

@@ -135,7 +135,7 @@ import Testing
         #expect(!error.isRetriable)
         #expect(!error.requestMayHaveArrived)
 
-        // Opportunistic takes what it gets.
+        // Opportunistic TLS falls back to plain text.
         let receipt = try await withTransfer {
             try await $0.send(Self.mail(to: sink.port, requireTLS: .opportunistic))
         }
@@ -223,7 +223,7 @@ import Testing
         }
         defer { server.stop() }
         var mail = Self.mail(to: server.port)
-        // Long enough for a busy machine to come as far as the message.
+        // Long enough for a busy machine to reach the message body.
         mail.timeout = .seconds(8)
         let error = try await Self.failure(of: mail)
         #expect(error.code == .timedOut)
@@ -243,8 +243,8 @@ import Testing
         #expect(!error.requestMayHaveArrived)
     }
 
-    // Goal: libcurl waits for the answer to QUIT without returning; that must delay nothing but this mail.
-    // Method: a server takes the mail and then falls silent, while requests are answered by another.
+    // libcurl blocks while waiting for the reply to QUIT, which must delay only this mail. One server accepts the mail
+    // and stops responding, while another serves requests.
     @Test func `a server that ignores the goodbye holds up neither the mail nor a request`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let mute = try ScriptedServer { connection, _ in
@@ -298,8 +298,8 @@ import Testing
         }
     }
 
-    // Goal: a mail that is cancelled while it is being sent is never taken for a complete, shorter one.
-    // Method: the server stops reading after one line of a long message, and reads on once the sender has given up.
+    // A mail that is cancelled during sending is never accepted as a complete, shorter one. The server stops reading
+    // after one line of a long message, and continues once the sender has given up.
     @Test func `a mail that is cancelled halfway has no end`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let isCancelled = DispatchSemaphore(value: 0)
@@ -373,7 +373,7 @@ import Testing
         }
     }
 
-    /// Plays a mail server up to its verdict on the message, for one recipient.
+    /// Acts as a mail server for one recipient, up to the reply to the message.
     private static func converse(_ connection: ScriptedConnection, verdict: (_ message: [String]) -> String?) {
         connection.send("220 hello\r\n")
         while let line = connection.line() {

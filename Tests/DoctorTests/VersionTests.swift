@@ -5,7 +5,7 @@ import Doctor
 import Testing
 
 @Suite struct VersionTests {
-    /// As `dpkg --compare-versions` has them, each older than the next.
+    /// Versions in ascending order, according to `dpkg --compare-versions`.
     private static let inOrder = [
         "0.1.4-3.2", "0.1.6-3", "0.2.5-1", "0.10.6~rc1-1", "0.10.6-0+deb12u1", "0.10.6-0+deb12u2", "0.10.6-0+deb12u10",
         "0.10.6-1~bpo1", "0.10.6-1", "0.11.2-1", "3.0.17-1~deb12u3", "3.0.18-1~deb12u2", "3.0.19-1~deb12u2", "3.0.19-1",

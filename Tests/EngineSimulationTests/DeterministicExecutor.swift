@@ -5,9 +5,10 @@ import Foundation
 import RunSimulator
 import Synchronization
 
-/// Runs every job of an engine on one thread, in an order that a seed draws, and counts them.
+/// Runs and counts all jobs of an engine on one thread, in a deterministic random order.
 ///
-/// Each job is what the engine does between two suspensions, so the number of a job is a place at which an engine can end.
+/// A job is the work between two suspension points, so each job number identifies a point at which the engine can
+/// crash.
 final class DeterministicExecutor: TaskExecutor {
     private struct State {
         var jobs: [UnownedJob] = []
@@ -31,7 +32,9 @@ final class DeterministicExecutor: TaskExecutor {
         self.state.withLock(\.jobs.isEmpty)
     }
 
-    /// Runs one of the jobs that are ready; any may come first, as on a pool of threads.
+    /// Runs one of the ready jobs.
+    ///
+    /// Any may be chosen, as in a thread pool.
     func runOne(shuffled: Bool) {
         let job = self.state.withLock { state -> UnownedJob? in
             guard !state.jobs.isEmpty else {
@@ -44,7 +47,7 @@ final class DeterministicExecutor: TaskExecutor {
         job?.runSynchronously(on: self.asUnownedTaskExecutor())
     }
 
-    /// Waits for a job that comes from elsewhere: an engine's alarm is no part of its structured work.
+    /// Waits for a job from outside, because the engine's timer is not part of its structured tasks.
     func waitForJob(_ patience: Double) -> Bool {
         let end = DispatchTime.now() + patience
         while self.isIdle {

@@ -9,7 +9,7 @@ import Synchronization
 
 @testable import RunSimulator
 
-/// The world as one life of the engine reaches it.
+/// The simulated dependencies of one engine process, from start to crash.
 struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, RunObserver, WallClock {
     struct Ended: Error {}
 
@@ -18,7 +18,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
 
     private static let short = DurationDistribution(Milliseconds(1)...Milliseconds(20))
 
-    // MARK: The disk
+    // MARK: Disk
 
     func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws {
         let world = self.world
@@ -68,7 +68,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
         return self.told(await self.awaitEnd(of: act) ?? broke)
     }
 
-    /// What the engine makes of a report, if it is planted with a fault.
+    /// Returns the report as the engine sees it, which a planted fault may alter.
     private func told(_ report: CommandReport) -> CommandReport {
         switch (self.world.planted, report.ending) {
         case (.everythingWentWell, .exited), (.everythingWentWell, .timedOut): CommandReport(.exited(status: 0))
@@ -126,7 +126,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
     }
 
     func inquire(_ act: Action) async -> CommandReport {
-        // There is no receipt to ask for, so what may not be repeated is in doubt.
+        // Requests have no receipt, so one that may not be repeated is in doubt.
         await self.inquire(act, on: nil)
     }
 
@@ -134,7 +134,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
         false
     }
 
-    // MARK: Looking and telling
+    // MARK: Probes and notifications
 
     func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         guard !order.targets.isEmpty else {
@@ -151,7 +151,9 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
         await self.look(nodes, timeout: self.world.scenario.monitors.timeout, nil)
     }
 
-    /// Without a question each node is looked at as its monitor does it.
+    /// Probes the targets.
+    ///
+    /// Without a probe specification, each node is probed as its monitor would.
     private func look(
         _ targets: [NodeName],
         timeout: Milliseconds,
@@ -189,7 +191,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
         return notice.channels.map { Delivery(channel: $0, failure: isTold ? nil : "the engine ended") }
     }
 
-    // MARK: What the engine shows
+    // MARK: Observer
 
     func happened(_ event: RunEvent, in run: RunID) {
         self.world.state.withLock { state in
@@ -219,7 +221,7 @@ struct EngineLife: RunLog, CommandRunner, RequestRunner, ProbeRunner, Notifier, 
 
     func printed(_ output: CommandOutput, in run: RunID) {}
 
-    // MARK: The clock
+    // MARK: Clock
 
     var now: Instant {
         self.world.now

@@ -5,10 +5,10 @@ import Foundation
 import RunVocabulary
 import Testing
 
-/// The real engine, ended wherever it can end, in worlds that seeds draw.
+/// Crashes the real engine at every possible point, in randomly generated environments.
 ///
-/// Any number of seeds is tried with `SELFHEAL_SEEDS=1000`, and every place of every runbook with `SELFHEAL_CRASHES=all`, where a place is a job before which
-/// an end leaves something behind that it does not before any earlier one.
+/// `SELFHEAL_SEEDS=1000` sets the number of random trials. `SELFHEAL_CRASHES=all` tries every crash point of every
+/// runbook. A crash point is a job before which a crash leaves a state that no earlier crash leaves.
 @Suite struct EngineSimulationTests {
     private static var crashesEverywhere: Bool {
         ProcessInfo.processInfo.environment["SELFHEAL_CRASHES"] == "all"
@@ -39,7 +39,7 @@ import Testing
         #expect(first.jobs == second.jobs)
     }
 
-    // Goal: no act twice, none lost, no wrong word about one, whatever job the engine ends before.
+    // No action is repeated, lost or misreported, whichever job the engine crashes before.
     @Test(arguments: Shipped.names)
     func `an engine that ends before any of its jobs does no harm`(name: String) async throws {
         let stage = try Shipped.stage(name)
@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    // Goal: the same with two crashes, words that come twice, answers in any order, torn tails and cancels.
+    // The same holds with two crashes, duplicate requests, reordered answers, torn writes and cancellations.
     @Test(arguments: Shipped.names)
     func `bad luck that a seed draws does no harm`(name: String) async throws {
         let stage = try Shipped.stage(name)

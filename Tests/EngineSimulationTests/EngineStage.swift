@@ -10,18 +10,18 @@ import RunSimulator
 import RunVocabulary
 import Synchronization
 
-/// A runbook in a scenario, to be carried out by the real engine under a trial's bad luck.
+/// A runbook and a scenario that the real engine executes under a trial's injected faults.
 struct EngineStage: Sendable {
     let plan: Plan
     let scenario: Scenario
     let start: Instant
     let parameters: [String: Fact]
 
-    /// Jobs in one life; far more than any run needs.
+    /// The maximum number of jobs per engine process, far more than any run needs.
     private static let jobLimit = 200_000
     private static let lifeLimit = 20
 
-    /// Runs the trial on a thread of its own, because the world waits there for what the engine does elsewhere.
+    /// Runs the trial on a dedicated thread, because the simulation blocks while the engine works elsewhere.
     func run(_ trial: Trial, planted: PlantedFault? = nil, patience: Double = 60) async -> Verdict {
         await withCheckedContinuation { continuation in
             Thread.detachNewThread {
@@ -87,7 +87,7 @@ struct EngineStage: Sendable {
         }
     }
 
-    /// The trial with as little bad luck as it takes to break the same promise.
+    /// Shrinks the trial to the fewest faults that still violate the same invariant.
     func shrink(_ trial: Trial, planted: PlantedFault? = nil, patience: Double = 60) async -> (Trial, Verdict) {
         var best = trial
         var verdict = await self.run(trial, planted: planted, patience: patience)
@@ -110,7 +110,7 @@ struct EngineStage: Sendable {
     }
 }
 
-/// One life of the engine on a loom.
+/// One engine process on a deterministic executor.
 private final class Life: Sendable {
     private struct State {
         var outcome: RunOutcome?
@@ -125,7 +125,7 @@ private final class Life: Sendable {
     private let driver: RunDriver
     private let history: [RunEvent]
     private let loom: DeterministicExecutor
-    /// Where every place is noted at which an end would make a difference.
+    /// The plan's relevance data, set when distinct crash points are being recorded.
     private let view: PlanRelevance?
     private let state = Mutex(State())
 
@@ -146,7 +146,7 @@ private final class Life: Sendable {
                 observer: ports,
                 clock: ports
             ),
-            // It is measured by the real clock, and here time is virtual.
+            // This window uses the real clock, but time is virtual here.
             companyWindow: .zero
         )
         var shadow = RunMachine(binding: binding)
@@ -155,7 +155,7 @@ private final class Life: Sendable {
         }
         world.state.withLock { state in
             state.shadow = shadow
-            // Whoever spoke to an engine that ended before it took the word says it again.
+            // An operator repeats a request if the engine crashed before accepting it.
             for doubt in shadow.doubts {
                 state.queue.add(.settles(doubt.step, doubt.target), at: state.now + .minutes(1))
             }
@@ -168,7 +168,7 @@ private final class Life: Sendable {
     var places: [Int] { self.state.withLock(\.places) }
     private var isOver: Bool { self.state.withLock(\.isOver) }
 
-    /// Lives until the run ends or the engine does; returns how many jobs it did.
+    /// Runs until the run ends or the engine crashes, and returns the number of jobs executed.
     func live(crashingBefore crash: Int?, limit: Int, patience: Double) -> Int {
         let world = self.world
         Task(executorPreference: self.loom) {
@@ -221,11 +221,11 @@ private final class Life: Sendable {
         }
     }
 
-    /// Ends the engine here and lets its tasks wind down; nothing of that reaches the world.
+    /// Crashes the engine and lets its tasks wind down without affecting the simulated cluster.
     private func end(_ patience: Double) {
         self.state.withLock { $0.hasCrashed = true }
         self.world.crash()
-        // A driver that waits for an event gets one, and fails at writing it down.
+        // Wake a driver that is waiting for an event. It then fails to persist the event.
         Task(executorPreference: self.loom) {
             _ = await self.driver.handle.submit { .cancelRequested(by: "nobody", because: "", at: $0) }
         }
@@ -272,7 +272,9 @@ private final class Life: Sendable {
         }
     }
 
-    /// Says something to the engine; what it takes must be in the journal from then on.
+    /// Submits an event to the engine.
+    ///
+    /// An accepted event must be in the journal from then on.
     private func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) {
         let world = self.world
         let said = Box()
@@ -299,7 +301,7 @@ private final class Life: Sendable {
     }
 }
 
-/// When the engine took a word; shared between a task and the closure that the engine calls.
+/// The time at which the engine accepted an event, shared between a task and the engine's callback.
 private final class Box: Sendable {
     let value = Mutex<Instant?>(nil)
 }

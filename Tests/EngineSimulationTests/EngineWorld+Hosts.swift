@@ -8,11 +8,11 @@ import Synchronization
 
 @testable import RunSimulator
 
-/// What happens on hosts and with people, and whether it may.
+/// Simulates hosts and operators, and checks the invariants on them.
 extension EngineWorld {
     // MARK: Hosts
 
-    /// The command begins on its host, if it is the first time that the host hears of it.
+    /// Starts the command on its host, unless the host has seen it before.
     func claim(_ act: Action, by life: Int) {
         self.state.withLock { state in
             if !Self.hasBegun(act.effect, state) {
@@ -53,7 +53,8 @@ extension EngineWorld {
         }
     }
 
-    /// Nothing is sent to a target at a step while it is unknown what became of the same before.
+    /// Checks that no command is sent to a target while an earlier attempt of the same step has an unknown outcome
+    /// there.
     private func expectNoOpenTwin(of act: Action, _ state: inout State) {
         let twins = state.ledger.filter { $0.act.step == act.step && $0.act.target == act.target }
         guard !twins.isEmpty else {
@@ -108,7 +109,7 @@ extension EngineWorld {
         }
     }
 
-    /// A command comes to its end on its host, whoever still wants to know.
+    /// Ends a command on its host, whether or not an engine is still waiting for it.
     func end(_ effect: EffectID) {
         let calls = self.state.withLock { state -> [CheckedContinuation<Void, Never>] in
             guard state.receipts[effect] == .running, let report = state.reports[effect] else {
@@ -125,9 +126,9 @@ extension EngineWorld {
         }
     }
 
-    // MARK: Truth
+    // MARK: Invariants
 
-    /// What a journal says of a command is what its host knows.
+    /// Checks that the journal's record of each command matches what its host knows.
     func checkTruth(of records: [EventRecord], _ state: inout State) {
         for record in records where record.kind == "effect.ended" {
             guard case .ended(let effect, let report, _)? = try? RunEvent(record) else {
@@ -148,7 +149,7 @@ extension EngineWorld {
         }
     }
 
-    /// What was taken from people is in the journal.
+    /// Checks that every accepted operator request is in the journal.
     func checkPromises() {
         self.state.withLock { state in
             let texts = Set(state.flushed.map { "\($0.kind) \(String(decoding: $0.body, as: UTF8.self))" })
@@ -158,7 +159,7 @@ extension EngineWorld {
         }
     }
 
-    // MARK: People
+    // MARK: Operators
 
     func open(_ gate: Gate, _ state: inout State) {
         state.gates[gate.step] = gate

@@ -10,10 +10,10 @@ import Synchronization
 
 @testable import RunSimulator
 
-/// A cluster, its people and a disk, which outlive the engines that work on them.
+/// A simulated cluster with operators and a disk, which outlives the engines that use it.
 ///
-/// Hosts keep receipts as real ones do. Everything takes virtual time; a call of the engine is answered when its moment has come, if the engine that
-/// called still lives. After each event the world looks whether anything is so that never may be (``complain(_:)``).
+/// Hosts keep receipts as real ones do. Everything takes virtual time, and an engine's call returns at its scheduled
+/// time if that engine is still alive. Invariants are checked after each event (``complain(_:)``).
 final class EngineWorld: Sendable {
     enum Happening: Sendable {
         case answers(Int)
@@ -24,7 +24,7 @@ final class EngineWorld: Sendable {
         case settles(StepKey, NodeName?)
     }
 
-    /// What a host knows of a command.
+    /// The state of a command on its host.
     enum Receipt: Hashable {
         case running
         case done(CommandReport.Ending)
@@ -46,23 +46,23 @@ final class EngineWorld: Sendable {
         // The disk.
         var flushed: [EventRecord] = []
         var unflushed: [EventRecord] = []
-        /// The engine waits for the disk, and hears no alarm meanwhile.
+        /// Whether the engine is waiting for the disk, during which no timer fires.
         var isFlushing = false
         // The hosts.
         var receipts: [EffectID: Receipt] = [:]
         var ledger: [Entry] = []
         var reports: [EffectID: CommandReport] = [:]
         var happens: Set<EffectID> = []
-        /// Calls that wait for a command's end.
+        /// The calls that are waiting for a command to end.
         var waiters: [EffectID: [Int]] = [:]
         // The engine's calls.
         var calls: [Int: CheckedContinuation<Void, Never>] = [:]
         var lastCall = 0
         var sleepers: [Int: (until: Instant, wake: CheckedContinuation<Void, Never>)] = [:]
-        /// What was said and taken: it must be in the journal for ever.
+        /// The accepted requests, which must stay in the journal.
         var promised: [String] = []
         var gates: [StepKey: Gate] = [:]
-        /// The machine as the journal has it, to know when the engine must wake.
+        /// The state machine rebuilt from the journal, used to determine when the engine must wake.
         var shadow: RunMachine?
         var violations: [String] = []
         var transcript: [String] = []
@@ -126,9 +126,10 @@ final class EngineWorld: Sendable {
         self.state.withLock { Self.complain(text, &$0) }
     }
 
-    /// What an engine that ends now leaves behind, but for the time.
+    /// The state that a crash would leave behind, ignoring the time.
     ///
-    /// A run is told from another as the verifier does it: a wait that has looked ten times can do what it could after nine.
+    /// Run states are compared as in the verifier: a wait that has probed ten times is equivalent to one that has
+    /// probed nine times.
     struct Footprint: Hashable {
         let run: StateFingerprint?
         let unflushed: [String]
@@ -147,9 +148,11 @@ final class EngineWorld: Sendable {
         }
     }
 
-    // MARK: Lives
+    // MARK: Crashes and restarts
 
-    /// Ends the engine: what it had not flushed is lost, and nothing of it reaches anybody any more.
+    /// Crashes the engine.
+    ///
+    /// Unflushed records are lost, and the engine has no further effects.
     func crash() {
         let calls = self.state.withLock { state -> [CheckedContinuation<Void, Never>] in
             state.isDead = true
@@ -168,7 +171,7 @@ final class EngineWorld: Sendable {
         }
     }
 
-    /// Another engine reads what is on the disk.
+    /// Starts a new engine, and returns the events on the disk.
     func revive() throws -> [RunEvent] {
         let records = self.state.withLock { state in
             state.life += 1
@@ -189,7 +192,7 @@ final class EngineWorld: Sendable {
 
     // MARK: Time
 
-    /// Waits until the engine's call is answered; says whether the engine still lives then.
+    /// Waits until the engine's call is due, and returns whether the engine is still alive.
     func hop(_ life: Int, after length: Milliseconds) async -> Bool {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let isDead = self.state.withLock { state in
@@ -212,7 +215,9 @@ final class EngineWorld: Sendable {
         self.state.withLock { !$0.isDead && $0.life == life }
     }
 
-    /// How long something takes; now and then much longer, when answers may overtake one another.
+    /// Draws a duration.
+    ///
+    /// When reordering is enabled, it is occasionally much longer.
     func draw(_ varying: DurationDistribution) -> Milliseconds {
         self.state.withLock { state in
             let length = state.generator.length(in: varying)
@@ -255,7 +260,9 @@ final class EngineWorld: Sendable {
         case nothing
     }
 
-    /// Goes to the next moment at which anything happens; the engine's own alarm comes before what else happens then.
+    /// Advances to the next scheduled event.
+    ///
+    /// The engine's timer fires before other events at the same time.
     func advance() -> Advance {
         self.state.withLock { state in
             let wake = state.shadow.flatMap { $0.outcome == nil && !state.isFlushing ? $0.wakeAt : nil }
@@ -277,7 +284,7 @@ final class EngineWorld: Sendable {
         }
     }
 
-    /// Rings the engine's alarm, which may still be on its way to bed.
+    /// Fires the engine's timer, waiting for it to start sleeping if necessary.
     func ring(_ moment: Instant, patience: Double) -> Bool {
         let end = DispatchTime.now() + patience
         while true {
@@ -292,7 +299,7 @@ final class EngineWorld: Sendable {
                     sleeper.resume()
                     return true
                 }
-                // It sleeps on until it is cancelled with its engine.
+                // The timer keeps sleeping until it is cancelled with its engine.
                 self.state.withLock { $0.sleepers[-1] = (Instant(milliseconds: .max), sleeper) }
                 return false
             }

@@ -4,9 +4,9 @@
 import RunVocabulary
 import Testing
 
-/// Faults planted in the engine: each is found, and shrinks to a transcript.
+/// Tests that each fault planted in the engine is detected and shrinks to a transcript.
 @Suite struct PlantedFaultTests {
-    /// Every place at which an end of the engine of a small run makes a difference, and then what seeds draw for all runbooks.
+    /// Returns a trial for every distinct crash point of a small run, followed by random trials for all runbooks.
     private static func trials() async throws -> [(name: String, trial: Trial)] {
         let small = "restart_service"
         let places = try await Shipped.stage(small).run(Trial(seed: 1)).places
@@ -18,11 +18,11 @@ import Testing
     }
 
     private static func patience(_ fault: PlantedFault) -> Double {
-        // An engine that nobody wakes is waited for; any other wakes at once.
+        // An engine that loses its wake-up always hits the timeout, so keep it short. Any other wakes immediately.
         fault == .loseWake ? 0.3 : 60
     }
 
-    // The canary: should these checks ever stop seeing anything, this test says so.
+    // A canary that fails if these checks ever stop detecting faults.
     @Test(arguments: PlantedFault.allCases)
     func `a fault in the engine is found, and told with as little bad luck as it takes`(
         fault: PlantedFault

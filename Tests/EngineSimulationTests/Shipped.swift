@@ -11,7 +11,7 @@ import Testing
 
 @testable import RunSimulator
 
-/// The runbooks that we ship, each in a scenario that we ship.
+/// The shipped runbooks, each with a shipped scenario.
 enum Shipped {
     static let stages = [
         "broker_disk_full": "disk_full_reserve", "cascade_failure": "cascade",
@@ -23,7 +23,7 @@ enum Shipped {
         "zookeeper_fence_retired": "retired_hosts_return",
     ]
 
-    /// All of them, or those of `SELFHEAL_RUNBOOKS=restart_service,consumer_lag`, for a long sweep in parts.
+    /// All runbook names, or those in `SELFHEAL_RUNBOOKS=restart_service,consumer_lag` to split a long sweep.
     static var names: [String] {
         let wanted = ProcessInfo.processInfo.environment["SELFHEAL_RUNBOOKS"]?.split(separator: ",").map(String.init)
         return self.stages.keys.sorted().filter { wanted?.contains($0) ?? true }

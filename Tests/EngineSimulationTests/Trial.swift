@@ -7,21 +7,21 @@ import RunReplay
 import RunSimulator
 import RunVocabulary
 
-/// One engine, or several after one another, in a world that a seed draws.
+/// One simulated run with its random seed and injected faults, executed by one or more successive engines.
 struct Trial: Hashable, Sendable, CustomStringConvertible {
     var seed: UInt64
-    /// The jobs before which the engine ends, counted from the beginning of each life.
+    /// The jobs before which the engine crashes, counted from each engine start.
     var crashes: [Int] = []
-    /// What people say arrives twice.
+    /// Whether operator requests arrive twice.
     var duplicates = false
-    /// Jobs that are ready run in any order, and some answers are late.
+    /// Whether ready jobs run in any order and some answers are late.
     var reorders = false
-    /// At a crash part of what was not flushed is on the disk all the same.
+    /// Whether some unflushed records reach the disk in a crash.
     var tears = false
-    /// After so many records somebody cancels the run.
+    /// The number of records after which the run is cancelled.
     var cancelsAfter: Int?
 
-    /// The same with less bad luck, the greatest reduction first.
+    /// Variants of this trial with fewer faults, the largest reduction first.
     var simpler: [Trial] {
         var simpler: [Trial] = []
         for index in self.crashes.indices {
@@ -61,32 +61,33 @@ struct Trial: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What an engine is planted with, to see whether it would be noticed.
+/// A bug planted in the engine to check that the tests detect it.
 enum PlantedFault: String, Hashable, Sendable, CaseIterable {
-    /// The journal answers before the disk has it.
+    /// The journal acknowledges a record before it is on disk.
     case sendBeforeDurable
     case dropBegan
     case swallowCancel
     case loseWake
-    /// What became of a command is found out by sending it again.
+    /// The engine resends a command instead of querying its outcome.
     case sendInsteadOfAsking
-    /// Whatever a command said, it went well.
+    /// Every command is reported as successful.
     case everythingWentWell
-    /// A connection that broke is taken for a command that never left.
+    /// A broken connection is treated as a command that was never sent.
     case brokenMeansNotSent
-    /// The last record of an earlier life is not read.
+    /// The last record from before a restart is not read.
     case forgetLastRecord
 }
 
-/// How a trial came out.
+/// The result of a trial.
 struct Verdict: Sendable {
-    /// What must never be, and was.
+    /// The invariant violations.
     var violations: [String] = []
     var transcript: [String] = []
     var jobs: [Int] = []
-    /// The jobs of an undisturbed life before which an end leaves something behind that no end before an earlier job does.
+    /// The distinct crash points of an undisturbed run: the jobs before which a crash leaves a state that no earlier
+    /// crash leaves.
     ///
-    /// All that an engine knows ends with it, so that these stand for all of its jobs.
+    /// A crash discards all of the engine's memory, so these points represent all jobs.
     var places: [Int] = []
     var outcome: RunOutcome?
     var records = 0
@@ -94,7 +95,7 @@ struct Verdict: Sendable {
 }
 
 extension Trial {
-    /// What a seed makes of it: up to two crashes somewhere in so many jobs, and any of the other mishaps.
+    /// Draws a trial with up to two crashes within `jobs` jobs, and any of the other faults.
     static func drawn(seed: UInt64, jobs: UInt64) -> Trial {
         var generator = SplitMix64(seed: seed)
         var trial = Trial(seed: seed)

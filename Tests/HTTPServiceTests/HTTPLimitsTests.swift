@@ -5,7 +5,7 @@ import HTTPService
 import TestSupport
 import Testing
 
-/// What a stranger may cost, and that nothing half, late or ambiguous reaches a handler.
+/// Tests the limits on untrusted clients, and that no partial, late or ambiguous request reaches a handler.
 @Suite(.serialized) struct HTTPLimitsTests {
     private static let get = "GET /x HTTP/1.1\r\nHost: x\r\n\r\n"
 
@@ -43,16 +43,16 @@ import Testing
     @Test func `a head is given up at its limits`() async throws {
         let served = try await Served()
         let long = String(repeating: "a", count: 17 << 10)
-        // Without an end.
+        // An unterminated header.
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: \(long)") == "431")
         #expect(try await served.status("GET /\(long)") == "431")
-        // In pieces, each of which is small.
+        // Many small headers.
         let some = (1...40).map { "a\($0): \(long.prefix(500))\r\n" }.joined()
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: a\r\n\(some)\r\n") == "431")
         let many = String(repeating: "a: b\r\n", count: 100)
         #expect(try await served.status("GET / HTTP/1.1\r\nHost: a\r\n\(many)\r\n") == "431")
         #expect(try await served.status("GET /\(long.prefix(3_000)) HTTP/1.1\r\nHost: a\r\n\r\n") == "414")
-        // After the body, too.
+        // Trailers after the body.
         let chunked = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n"
         #expect(try await served.status("\(chunked)\(some)\r\n") == "431")
         #expect(served.paths == [])
@@ -112,7 +112,7 @@ import Testing
         let served = try await Served(Self.limits { $0.requestTime = .milliseconds(500) })
         let client = try RawClient(port: served.port)
         client.send(begin)
-        // Each drop comes well before the time is over, and so it never would be if each began it anew.
+        // Each byte arrives well within the timeout, which would never expire if each one restarted it.
         let drip = Task {
             while !Task.isCancelled {
                 client.send(drop)
@@ -142,7 +142,7 @@ import Testing
         await served.server.stop()
     }
 
-    /// With one place, the second client is served when the first has lost it.
+    /// With one slot, the second client is served after the first is disconnected.
     @Test func `who does not read an answer is hung up on`() async throws {
         let limits = Self.limits {
             $0.connections = 1
@@ -176,14 +176,14 @@ import Testing
         await served.server.stop()
     }
 
-    // Goal: whoever only holds connections keeps nobody out.
+    // A client that only holds connections cannot lock others out.
     @Test func `who comes when all places are taken gets that of the one that has asked for nothing for longest`()
         async throws
     {
         let served = try await Served(Self.limits { $0.connections = 3 })
         let oldest = try RawClient(port: served.port)
         let second = try RawClient(port: served.port)
-        // An answer to each shows that both are in.
+        // A response to each shows that both are connected.
         for client in [oldest, second] {
             client.send(Self.get)
             #expect(await client.read(until: "GET /x "))
@@ -203,7 +203,7 @@ import Testing
         let served = try await Served(Self.limits { $0.connections = 20 })
         let idle = try (0..<100).map { number in
             let client = try RawClient(port: served.port)
-            // Half of a request is none.
+            // A partial request does not count as a request.
             client.send(number % 2 == 0 ? "" : "GET / HTT")
             return client
         }

@@ -103,7 +103,7 @@ import Testing
         await began.pass()
         let idle = try RawClient(port: server.port)
         async let stopped: Void = server.stop(grace: .seconds(120))
-        // Nobody further is let in, and who waits for nothing is hung up on.
+        // New connections are refused, and idle ones are closed.
         #expect(try await eventually { (try? RawClient(port: server.port)) == nil })
         #expect(await idle.read().isEmpty)
         gate.open()
@@ -128,14 +128,14 @@ import Testing
     @Test func `the end of a server that nobody asked to end is noticed`() async throws {
         let served = try await Served()
         let client = try RawClient(port: served.port)
-        // Only who was let in before is served on.
+        // Only existing connections are still served.
         client.send(Self.get)
         #expect(await client.read(until: "GET /x "))
         async let closed: Void = served.server.untilClosed()
         #expect(ListeningSocket.fail(port: served.port))
         await closed
         #expect((try? RawClient(port: served.port)) == nil)
-        // Whoever was connected is served on, until the server is told to let go.
+        // Existing connections are served until the server is told to close them.
         client.send(Self.get)
         #expect(await client.read(until: "GET /x "))
         await served.server.stop()
@@ -144,7 +144,7 @@ import Testing
         await next.stop()
     }
 
-    // Goal: a client that nobody serves any more costs that client its connection, and not everybody the process.
+    // A client that arrives during shutdown loses its connection but does not crash the process.
     @Test func `who comes while the port closes is hung up on`() async throws {
         for _ in 0..<20 {
             let served = try await Served()

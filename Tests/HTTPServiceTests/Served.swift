@@ -5,7 +5,7 @@ import HTTPService
 import Synchronization
 import TestSupport
 
-/// A server that says what it was asked, and remembers it.
+/// A server that echoes and records each request.
 final class Served: Sendable {
     let server: HTTPServer
     private let log: Log
@@ -27,7 +27,7 @@ final class Served: Sendable {
         self.server.port
     }
 
-    /// Of all requests that a handler has seen.
+    /// The paths of all requests that reached the handler.
     var paths: [String] {
         self.log.paths.withLock { $0 }
     }
@@ -36,13 +36,13 @@ final class Served: Sendable {
         try await RawClient.exchange(port: self.port, text)
     }
 
-    /// The status of the first answer to it.
+    /// Sends the text, and returns the status of the first response.
     func status(_ text: String) async throws -> String {
         String(try await self.exchange(text).dropFirst("HTTP/1.1 ".count).prefix(3))
     }
 }
 
-/// Lets through whoever waits once it is open.
+/// Suspends callers until it is opened.
 final class Gate: Sendable {
     private let stream = AsyncStream<Void>.makeStream()
 
@@ -55,7 +55,7 @@ final class Gate: Sendable {
     }
 }
 
-/// Looks again until it is so; fails after far longer than it should take.
+/// Polls until the condition holds, and returns `false` after a generous timeout.
 func eventually(_ body: () -> Bool) async throws -> Bool {
     let end = ContinuousClock.now + .seconds(60)
     while !body() {

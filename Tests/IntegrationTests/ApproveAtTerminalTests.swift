@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// `selfheal approve` on a pseudo-terminal, which `script` provides.
+    /// Tests `selfheal approve` on a pseudo-terminal provided by `script`.
     @Suite struct ApproveAtTerminalTests {
         @Test func `a typed approval shows the question and needs a yes, and a script does not block`() async throws {
             let gate = "approve: { message: Wipe the cache?, from: ['role:sre'], timeout: 5m, on_timeout: refused }"

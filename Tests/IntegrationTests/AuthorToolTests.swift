@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// What an author uses: new, check in its formats, graph, and a session of an editor.
+    /// Tests the authoring tools: `new`, `check` in all formats, `graph` and an editor session.
     @Suite struct AuthorToolTests {
         private static let bad = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n    next: lok\n    if_failed: lok\n"
 
@@ -70,8 +70,8 @@ extension IntegrationTests {
             }
         }
 
-        // Goal: every log is valid against the schema that OASIS publishes, whatever is wrong with the file.
-        // Method: jsonschema, which nobody here wrote, over the logs of unlike troubles.
+        // Every log is valid against the OASIS schema, whatever is wrong with the file. The third-party jsonschema tool
+        // validates the logs of different errors.
         @Test func `SARIF logs are valid against the published schema`() async throws {
             let right = "runbook: a\nsteps:\n  - id: a\n    pause: 1s\n"
             let texts = [
@@ -95,7 +95,7 @@ extension IntegrationTests {
             }
         }
 
-        // What SARIF 2.1.0 requires of the properties that we write.
+        // Checks the SARIF 2.1.0 requirements for the properties that we write.
         @Test func `a SARIF log has what the standard requires`() async throws {
             try await Self.inFolder { folder in
                 let path = try Selfheal.write(Self.bad, "a b.yaml", in: folder)
@@ -134,13 +134,13 @@ extension IntegrationTests {
                 let life = try Running(["check", "--watch", path])
                 defer { life.signal(SIGKILL) }
                 try await life.says("\(path): 1 error")
-                // An atomic write is a new file under the old name: what editors do.
+                // An atomic write creates a new file under the old name, as editors do.
                 _ = try Selfheal.write(Self.bad.replacingOccurrences(of: "lok", with: "again"), "a.yaml", in: folder)
                 try await life.says("\(path): 1 error", times: 2)
                 let good = "runbook: a\nsteps:\n  - id: look\n    pause: 1s\n"
                 _ = try Selfheal.write(good, "a.yaml", in: folder)
                 try await life.says("\(path): 1 step, no errors")
-                // So it is when a runbook changes that it has come to call.
+                // A change to a newly called runbook also triggers a check.
                 _ = try Selfheal.write(good.replacing("runbook: a", with: "runbook: b"), "b.yaml", in: folder)
                 _ = try Selfheal.write(good.replacing("pause: 1s", with: "call: { runbook: b }"), "a.yaml", in: folder)
                 try await life.says("no errors", times: 2)
@@ -165,7 +165,7 @@ extension IntegrationTests {
             #expect(svg.status == 0 && svg.output.contains("<svg"), "\(svg.complaint)")
         }
 
-        // Goal: what a step is in, and what a called runbook does, can be seen.
+        // The graph shows each step's enclosing list and the effects of a called runbook.
         @Test func `a step is drawn in its own list, and a call with what it does`() async throws {
             try await Self.inFolder { folder in
                 let halt = """
@@ -190,7 +190,7 @@ extension IntegrationTests {
                 for (format, end) in [("dot", "}"), ("mermaid", "end")] {
                     let graph = try await Selfheal.run("graph", "--format", format, path)
                     #expect(graph.status == 0 && graph.output.contains("call halt: stops"), "\(graph)")
-                    // Both languages take a step into a box whose lines name it.
+                    // Both formats place a step in the box whose lines name it.
                     let boxes = graph.output.components(separatedBy: "subgraph").dropFirst()
                     #expect(boxes.count == 2)
                     for box in boxes {
@@ -253,7 +253,7 @@ extension IntegrationTests {
             )
             let told = try editor.read()
             #expect(told["method"] as? String == "textDocument/publishDiagnostics")
-            // Broken messages in between are answered, and end nothing.
+            // Malformed messages get an error response and do not end the session.
             editor.send(raw: "Content-Length: 4\r\n\r\n{bad")
             #expect(try editor.read()["error"] != nil)
             let place: [String: Any] = ["textDocument": ["uri": uri], "position": ["line": 4, "character": 12]]
@@ -273,7 +273,7 @@ extension IntegrationTests {
     }
 }
 
-/// A language client, as small as one can be.
+/// A minimal language client.
 private final class Editor {
     struct Silent: Error {}
 
@@ -304,7 +304,7 @@ private final class Editor {
         self.input.fileHandleForWriting.write(Data("Content-Length: \(body.count)\r\n\r\n".utf8) + body)
     }
 
-    /// The result of a request; an empty one for null.
+    /// Sends a request and returns its result, which is empty for null.
     func request(_ method: String, _ parameters: [String: Any]) throws -> [String: Any] {
         self.next += 1
         try self.send(["jsonrpc": "2.0", "id": self.next, "method": method, "params": parameters])

@@ -5,12 +5,14 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// Files that nobody would write on purpose, through the program itself.
+    /// Tests pathological files through the binary.
     @Suite struct HostileFileTests {
         struct Case: Sendable, CustomTestStringConvertible {
             let name: String
             let bytes: [UInt8]
-            /// What follows the path in a complaint; an empty file has no line to name.
+            /// The text after the path in the diagnostic.
+            ///
+            /// An empty file has no line number.
             let place: String
 
             var testDescription: String { self.name }
@@ -87,7 +89,7 @@ extension IntegrationTests {
             }
         }
 
-        // Goal: who checks what is shipped, or a runbook for clusters of both kinds, is not warned of what is provided for.
+        // Checking a shipped runbook, or one for both kinds of cluster, does not warn about cases that it handles.
         @Test func `a selection that may be empty is no warning, and one that is answered neither`() async throws {
             let names = [
                 "broker_disk_full", "cascade_failure", "restart_service", "rolling_restart_kafka",

@@ -5,11 +5,11 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// `selfheal config`, and a daemon whose configuration is more than one file.
+    /// Tests `selfheal config`, and a daemon whose configuration spans several files.
     @Suite struct ConfigCommandTests {
         private let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
 
-        /// A cluster at an address where nothing listens, in three files.
+        /// Writes three files that describe a cluster at an address where nothing listens.
         private func write() throws -> String {
             _ = try Selfheal.write(
                 "cluster: { nodes: [{ name: edge, host: 127.0.0.1, port: 1 }] }\n",
@@ -99,7 +99,7 @@ extension IntegrationTests {
             #expect(wrong.complaint.contains("RB0563"), "\(wrong)")
         }
 
-        // Goal: what 'serve' would refuse, or what goes wrong only in production, is found where it is checked.
+        // The check finds what `serve` would refuse, and errors that occur only in another environment.
         @Test func `check reads the watched runbooks, and what other environments change`() async throws {
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let nodes = "cluster: { nodes: [{ name: a, host: a.example.com }] }\n"
@@ -211,7 +211,7 @@ extension IntegrationTests {
             #expect(freeze.complaint.contains("\(self.folder)/store"), "\(freeze)")
             let runs = try await Selfheal.run(["runs"] + wrong)
             #expect(runs.status == 0 && runs.complaint.contains("there are no runs yet"), "\(runs)")
-            // Where the store is must be certain: neither a guess nor another one.
+            // The store location must be certain. The command must not guess or use another store.
             for lost in [["--set", "store.foldr=x"], ["--environment", "staging"]] {
                 let refused = try await Selfheal.run(["runs", "--config", path] + lost)
                 #expect(refused.status == 1, "\(refused)")
@@ -232,7 +232,7 @@ extension IntegrationTests {
             ])
             defer { daemon.signal(SIGKILL) }
             try await daemon.says("monitoring 1 node of kafka every 7s")
-            // It has looked twice by then, and waits for changes.
+            // By then the daemon has probed twice and is waiting for changes.
             try await daemon.writes("edge is down")
             let second = "cluster: { nodes: [{ name: edge, host: 127.0.0.1, port: 1, rak: a }] }\n"
             _ = try Selfheal.write(second, "nodes.yaml", in: self.folder)

@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// How things are, and what is refused before anything starts.
+    /// Tests `doctor` and the preflight checks.
     @Suite(.lab) struct DoctorTests {
         private let lab: SharedLab
 
@@ -13,7 +13,7 @@ extension IntegrationTests {
             self.lab = try #require(SharedLab.current)
         }
 
-        /// A part of a node's line in the lab's configuration.
+        /// Returns part of a node's line in the lab's configuration.
         private func part(of node: String, _ pattern: Regex<Substring>) throws -> String {
             let text = try String(contentsOfFile: self.lab.configuration, encoding: .utf8)
             let line = try #require(text.split(separator: "\n").first { $0.contains("name: \(node)") })
@@ -70,7 +70,7 @@ extension IntegrationTests {
             for words in ["check that sshd is running there", "differs from the pinned one", "NO_SUCH_VARIABLE"] {
                 #expect(doctor.output.contains(words), "\(words)\n\(doctor)")
             }
-            // Who only reads does without the channel.
+            // A read-only command does not need the channel.
             let runs = try await Selfheal.run("runs", "--config", configuration)
             #expect(runs.status == 1 && runs.complaint.contains("there are no runs yet"), "\(runs)")
         }
@@ -94,7 +94,7 @@ extension IntegrationTests {
             let names = ["libssh", "libcurl", "libyaml", "SQLite", "OpenSSL"]
             let text = try await Selfheal.run("doctor")
             for name in names {
-                // Name, version, the package's revision, and what of its defects is fixed.
+                // The line has the name, version, package revision and fixed defects.
                 let line = try #require(
                     text.output.split(separator: "\n").first { $0.hasPrefix("\(name) ") },
                     "\(text)"

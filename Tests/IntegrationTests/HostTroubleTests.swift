@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// Hosts and disks that are not as they should be: a clear word, a truthful state, and nothing half done.
+    /// Tests that faulty hosts and disks cause a clear message, an accurate state and no partial work.
     @Suite(.lab) struct HostTroubleTests {
         private let lab: SharedLab
 
@@ -20,7 +20,7 @@ extension IntegrationTests {
                 timeout: 60s
             """
 
-        /// A part of kafka1's line in the lab's configuration.
+        /// Returns part of kafka1's line in the lab's configuration.
         private func broker(_ pattern: Regex<Substring>) throws -> String {
             let text = try String(contentsOfFile: self.lab.configuration, encoding: .utf8)
             let line = try #require(text.split(separator: "\n").first { $0.contains("name: kafka1") })

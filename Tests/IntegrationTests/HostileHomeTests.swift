@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// Files that belong to OpenSSH, and that must mean nothing to us.
+    /// Tests that OpenSSH's configuration files are ignored.
     @Suite(.lab, .enabled(if: getuid() == 0, "needs root, to put another home folder in place for one process"))
     struct HostileHomeTests {
         private let lab: SharedLab
@@ -59,7 +59,7 @@ extension IntegrationTests {
                 try await Task.sleep(for: .milliseconds(20))
             }
             let text = try String(contentsOfFile: output, encoding: .utf8)
-            // 9 would mean that OpenSSH itself did not fall for it, and nothing was shown.
+            // Status 9 would mean that OpenSSH itself ignored the files, so the test proved nothing.
             #expect(process.isRunning == false && process.terminationStatus == 0, "\(text)")
             #expect(!FileManager.default.fileExists(atPath: mark))
         }

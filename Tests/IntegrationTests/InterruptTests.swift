@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// Ctrl-C, kill -9, and what becomes of the processes on the hosts.
+    /// Tests Ctrl-C and kill -9, and their effect on the processes on the hosts.
     @Suite(.lab) struct InterruptTests {
         private let lab: SharedLab
 
@@ -14,7 +14,9 @@ extension IntegrationTests {
             self.lab = try #require(SharedLab.current)
         }
 
-        /// A command that writes down its pid and stays; with `stubborn` it does not listen to TERM.
+        /// Returns a runbook whose command writes its process ID and keeps running.
+        ///
+        /// With `isStubborn`, it ignores TERM.
         private func staying(_ name: String, repeats: String = "guarded", isStubborn: Bool = false) throws -> String {
             let trap = isStubborn ? "trap '' TERM; " : ""
             let file = "\(self.lab.folder)/\(name).pid"
@@ -195,7 +197,7 @@ extension IntegrationTests {
             kill(pid, SIGKILL)
         }
 
-        // Goal: a cancel must not hide that a command may still be running.
+        // Cancelling must not hide that a command may still be running.
         @Test func `what a cancelled run left in doubt is shown, holds the next run back, and is settled`() async throws
         {
             let name = "hidden"
@@ -229,7 +231,7 @@ extension IntegrationTests {
             return String(try #require(runs.output.firstMatch(of: /\d{8}-\d{6}-[a-z0-9]{4}/)?.output))
         }
 
-        /// The command's file is there; it tells nothing to us, because nothing streams without a receipt.
+        /// Waits until the command's file exists, because output is not streamed without a receipt.
         private func appears(_ name: String) async throws {
             let end = ContinuousClock.now + Selfheal.patience
             while (try? self.pid(name)) == nil {

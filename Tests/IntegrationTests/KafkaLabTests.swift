@@ -131,7 +131,7 @@ extension IntegrationTests {
             }
         }
 
-        /// Runs a quick copy of a runbook, and returns what the hosts were asked meanwhile.
+        /// Runs a fast copy of a runbook, and returns the commands that the hosts received.
         private func run(
             _ path: String,
             _ parameters: [String],

@@ -5,8 +5,8 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    // Goal: a client that nobody here wrote understands the language server, set up as our page says.
-    // Method: Neovim without a screen mends a slip by the quick fix, follows the name, renames it, and saves the file.
+    // A third-party client works with the language server when set up as documented. Headless Neovim applies a quick
+    // fix for a typo, goes to the definition, renames it and saves the file.
     @Suite struct NeovimTests {
         private static let runbook = """
             runbook: sample

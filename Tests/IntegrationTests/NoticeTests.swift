@@ -45,7 +45,7 @@ extension IntegrationTests {
                 """
             )
             let run = try await Selfheal.run("run", runbook, "--config", configuration)
-            // Without that, nobody would ever send the mail that is waited for.
+            // Otherwise the awaited mail would never be sent.
             try #require(run.status == 0, "told is told if one channel took it: \(run)")
             let mail = try sink.next()
             #expect(mail.to == ["oncall@example.com"])

@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// What people say to a run from other processes, and to a store that no engine holds.
+    /// Tests operator requests from other processes, both to a run and to a store without an engine.
     @Suite(.lab) struct OperatorTests {
         private let lab: SharedLab
 
@@ -22,7 +22,7 @@ extension IntegrationTests {
                 timeout: 1m
             """
 
-        /// An engine that waits at the gate.
+        /// Starts an engine and waits until it reaches the gate.
         private func atGate(_ name: String, _ changes: [String: String] = [:]) async throws -> (Running, String) {
             let configuration = try self.lab.configuration(name, replacing: changes)
             let engine = try Running(["run", try self.lab.runbook("gate", Self.gate), "--config", configuration])
@@ -144,7 +144,7 @@ extension IntegrationTests {
             )
             #expect(settle.status == 1)
             #expect(settle.complaint.contains("is not in doubt"), "\(settle)")
-            // The act is decided, and has not begun: a cancel must keep it from ever being sent.
+            // The action is approved but has not started, so cancelling must prevent it from being sent.
             let cancel = try await Selfheal.run("cancel", run, "--config", configuration)
             #expect(cancel.status == 0, "\(cancel)")
             let shown = try await Selfheal.run("show", run, "--config", configuration)

@@ -4,7 +4,7 @@
 import Foundation
 import Testing
 
-/// Numbers that begin with a minus are values, and not options of their own.
+/// Tests that negative numbers are parsed as values and not as options.
 @Suite struct OptionTests {
     private static let scenario = ["--scenario", "examples/scenarios/quorum_down.yaml"]
     private static let runbook = "runbooks/zookeeper_quorum_loss.yaml"

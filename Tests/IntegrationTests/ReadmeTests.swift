@@ -4,9 +4,9 @@
 import Foundation
 import Testing
 
-/// What readers are shown of commands that reach no host, carried out.
+/// Runs the documented commands that need no host, and compares their output.
 @Suite struct ReadmeTests {
-    /// A command of a page, and what the page says that it prints.
+    /// A documented command and its documented output.
     struct Shown: Sendable, CustomTestStringConvertible {
         let page: String
         let words: [String]
@@ -17,7 +17,7 @@ import Testing
 
     private static let pages = ["README.md", "docs/tutorial.md", "docs/language/expressions.md"]
 
-    /// Commands that look at files alone.
+    /// The commands that only read files.
     private static let harmless: Set<String> = ["check", "eval", "explain", "graph", "simulate", "test"]
 
     static let shown: [Shown] = pages.flatMap { page in
@@ -25,7 +25,7 @@ import Testing
         return text.map { Self.pairs(in: $0, page) } ?? []
     }
 
-    /// A block of one command, with the block without a language right behind it.
+    /// Returns each single-command block that is directly followed by a block without a language.
     private static func pairs(in text: String, _ page: String) -> [Shown] {
         text.matches(of: /```sh\n(selfheal [^\n]+)\n```\n\n```\n([^`]+)\n```/).compactMap { match in
             let words = Self.words(of: String(match.output.1)).dropFirst()
@@ -37,7 +37,9 @@ import Testing
         }
     }
 
-    /// As a shell would cut it, of which pages need quotes alone.
+    /// Splits a command as a shell would.
+    ///
+    /// The documentation uses only quotes.
     private static func words(of command: String) -> [String] {
         var words: [String] = []
         var word = ""

@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// `selfheal replay`, on runs that the program itself carried out and recorded.
+    /// Tests `selfheal replay` on runs that the binary executed and recorded.
     @Suite struct ReplayCommandTests {
         private static let runbook = """
             runbook: said
@@ -37,7 +37,7 @@ extension IntegrationTests {
 
             """
 
-        /// A folder with a runbook, a configuration and one run of it in the store.
+        /// Calls the body with a directory that contains a runbook, a configuration and a store with one run.
         private static func afterOneRun(_ body: (_ folder: String, _ words: [String]) async throws -> Void) async throws
         {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"

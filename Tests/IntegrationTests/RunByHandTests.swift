@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// `selfheal run` while a daemon has the store.
+    /// Tests `selfheal run` while a daemon owns the store.
     @Suite(.lab) struct RunByHandTests {
         private let lab: SharedLab
 

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// A secret that is easy to recognise goes through a real run that goes wrong, and is then looked for everywhere.
+    /// Passes a recognizable secret through a real failing run, and then searches for it everywhere.
     @Suite(.lab) struct SecretTests {
         private let lab: SharedLab
 
@@ -16,10 +16,10 @@ extension IntegrationTests {
             self.lab = try #require(SharedLab.current)
         }
 
-        /// With bytes that each encoding changes.
+        /// A secret with bytes that every encoding changes.
         private static let secret = "pl4nted/s3cret+\(UUID().uuidString.prefix(8))?=end"
 
-        /// The secret as it is, in base64 whatever stands before it, in hexadecimal digits, and percent-encoded.
+        /// The secret as plain text, in base64 at every alignment, in hexadecimal and percent-encoded.
         private static let forms: [[UInt8]] = {
             let bytes = Array(Self.secret.utf8)
             var forms = [bytes]
@@ -49,7 +49,7 @@ extension IntegrationTests {
             return Self.forms.contains { data.range(of: Data($0)) != nil }
         }
 
-        /// The files below a folder in which it stands, and how many were looked through.
+        /// Returns the files below a directory that contain the secret, and the number of files searched.
         private static func search(_ folder: String) throws -> (found: [String], looked: Int) {
             var (found, looked) = ([String](), 0)
             let files = try #require(FileManager.default.enumerator(atPath: folder))
@@ -69,7 +69,7 @@ extension IntegrationTests {
             return (found, looked)
         }
 
-        /// The processes in whose arguments it stands.
+        /// Returns the processes whose arguments contain the secret.
         private static func processes() throws -> [String] {
             try FileManager.default.contentsOfDirectory(atPath: "/proc").filter { name in
                 pid_t(name) != nil
@@ -166,18 +166,18 @@ extension IntegrationTests {
                 try #require(ContinuousClock.now < end)
                 try await Task.sleep(for: .milliseconds(10))
             }
-            // While a command that has it runs: on no command line, ours or the hosts'.
+            // While a command that uses the secret runs, it is on no command line, either local or on the hosts.
             #expect(try Self.processes() == [])
             #expect(FileManager.default.createFile(atPath: "\(marker).go", contents: nil))
             let outcome = try await run.end()
             #expect(outcome.status == 1, "\(outcome)")
             #expect(outcome.complaint.contains("exit status 3: <secret>"), "\(outcome)")
 
-            // It did arrive, or all this would show nothing.
+            // The secret must have arrived, or the test would prove nothing.
             let sent = received.bodies.withLock { $0 }
             #expect(sent.count == 1 && sent.allSatisfy { $0.contains(Self.secret) })
 
-            // What is looked for would be found.
+            // The search would detect every form of the secret.
             for form in Self.forms {
                 #expect(Self.finds(Array("before".utf8) + form + Array("after".utf8)))
             }
@@ -197,7 +197,7 @@ extension IntegrationTests {
             }
             #expect(outputs.contains { $0.contains("it is <secret>") })
 
-            // Store with its log, hosts with their receipts and logs, notices: all lie below this folder.
+            // This directory contains the store and its log, the hosts' receipts and logs, and the notices.
             let (found, looked) = try Self.search(self.lab.folder)
             #expect(found == [])
             #expect(looked > 20)
@@ -210,7 +210,7 @@ extension IntegrationTests {
 }
 
 extension CharacterSet {
-    /// What no encoder for addresses changes.
+    /// The characters that no URL encoder changes.
     fileprivate static let urlUnreserved = CharacterSet(
         charactersIn: "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~"
     )

@@ -5,12 +5,12 @@ import Foundation
 import Synchronization
 import Testing
 
-/// The program as a user has it: a process with arguments, two streams and an exit status.
+/// Runs the `selfheal` binary as a process and captures its output and exit status.
 enum Selfheal {
-    /// How long anything may take here; only a failing test waits for it.
+    /// A timeout that only a failing test reaches.
     static let patience = Duration.seconds(180)
 
-    /// Beside the test bundle, where the same build put it.
+    /// The path of the binary, next to the test bundle from the same build.
     static let path: String = {
         let bundle = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()
         return bundle.deletingLastPathComponent().appendingPathComponent("selfheal").path
@@ -40,7 +40,7 @@ enum Selfheal {
         return try await life.end()
     }
 
-    /// A file of its own for one test.
+    /// Writes a file for one test and returns its path.
     static func write(_ text: String, _ name: String, in folder: String) throws -> String {
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         let path = "\(folder)/\(name)"
@@ -49,7 +49,7 @@ enum Selfheal {
     }
 }
 
-/// A process of the program that is under way.
+/// A running `selfheal` process.
 final class Running: Sendable {
     private struct State {
         var output = ""
@@ -66,7 +66,9 @@ final class Running: Sendable {
     private let process = Process()
     private let state = Mutex(State())
 
-    /// The input is sent before the program begins, so it must fit into a pipe.
+    /// Starts the process.
+    ///
+    /// The input is written first, so it must fit into a pipe buffer.
     init(
         _ words: [String],
         program: String = Selfheal.path,
@@ -131,21 +133,21 @@ final class Running: Sendable {
         kill(self.pid, number)
     }
 
-    /// Waits until it has said this on standard error.
+    /// Waits until the process has written the text to standard error.
     func says(_ text: String, times: Int = 1) async throws {
         try await self.wait("say '\(text)'") { state in
             state.complaint.components(separatedBy: text).count > times
         }
     }
 
-    /// Waits until it has written this to standard output.
+    /// Waits until the process has written the text to standard output.
     func writes(_ text: String, times: Int = 1) async throws {
         try await self.wait("write '\(text)'") { state in
             times == 1 ? state.output.contains(text) : state.output.components(separatedBy: text).count > times
         }
     }
 
-    /// Waits until it is over.
+    /// Waits until the process exits.
     func end() async throws -> Selfheal.Outcome {
         try await self.wait("end") { $0.status != nil && $0.openStreams == 0 }
         return self.state.withLock { state in
@@ -161,7 +163,7 @@ final class Running: Sendable {
         defer { alarm.cancel() }
         let end = ContinuousClock.now + Selfheal.patience
         while true {
-            // In one look: it may come true between two.
+            // Read both under one lock, because the condition may become true between two reads.
             let now = self.state.withLock { state in
                 (isThere: isThere(state), isOver: state.status != nil && state.openStreams == 0)
             }

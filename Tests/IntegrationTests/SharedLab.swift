@@ -5,11 +5,11 @@ import Foundation
 import Glibc
 import Testing
 
-/// Everything against real processes, one after the other; `make test` asks for it.
+/// Serial tests against real processes, enabled by `make test`.
 @Suite(.serialized, .enabled(if: getenv("SELFHEAL_INTEGRATION") != nil, "make test runs it"))
 enum IntegrationTests {}
 
-/// The practice cluster of a suite, in a folder of its own.
+/// A suite's lab cluster, in its own directory.
 struct SharedLab: Sendable {
     @TaskLocal static var current: SharedLab?
 
@@ -17,7 +17,7 @@ struct SharedLab: Sendable {
 
     var configuration: String { "\(self.folder)/selfheal.yaml" }
 
-    /// What the hosts were asked, from a moment on.
+    /// The commands that the hosts have received.
     var ledger: [String] {
         let text = (try? String(contentsOfFile: "\(self.folder)/ledger", encoding: .utf8)) ?? ""
         return text.split(separator: "\n").map { line in
@@ -25,9 +25,9 @@ struct SharedLab: Sendable {
         }
     }
 
-    /// The configuration with some of its text exchanged, in a file beside it and with a store of its own.
+    /// Writes a copy of the configuration with text replaced, next to the original and with its own store.
     ///
-    /// - Returns: the path of the new configuration.
+    /// - Returns: The path of the new configuration.
     func configuration(_ name: String, replacing changes: [String: String] = [:]) throws -> String {
         var text = try String(contentsOfFile: self.configuration, encoding: .utf8)
         for (old, new) in changes {
@@ -56,7 +56,7 @@ struct SharedLab: Sendable {
     }
 }
 
-/// Starts a practice cluster before a suite and takes it down afterwards.
+/// Starts a lab cluster before a suite and stops it afterwards.
 struct LabTrait: SuiteTrait, TestScoping {
     func provideScope(
         for test: Test,
@@ -80,6 +80,6 @@ struct LabTrait: SuiteTrait, TestScoping {
 }
 
 extension Trait where Self == LabTrait {
-    /// One practice cluster for all tests of the suite.
+    /// One lab cluster for all tests of the suite.
     static var lab: LabTrait { LabTrait() }
 }

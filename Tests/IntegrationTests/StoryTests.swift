@@ -13,10 +13,10 @@ extension IntegrationTests {
             #expect(demo.status == 0, "\(demo)")
             #expect(demo.complaint.contains("healthy: one leader, 3 of 3 serving"))
             #expect(demo.output.contains("succeeded"))
-            // Nobody told the daemon: it saw a node go, and somebody let the run begin.
+            // The daemon detected the failure by itself, and an approver let the run start.
             #expect(demo.complaint.contains("is down") && demo.complaint.contains("started: 'size(ensemble"))
             #expect(demo.complaint.contains("may_it_start succeeded"))
-            // Whoever is asked, or reads along, hears what is wrong.
+            // Approvers and readers of the log are told what is wrong.
             #expect(demo.complaint.contains("Not serving: zk1, zk2, zk3."))
             let holds = story == "data" ? "data lost" : "data intact"
             #expect(demo.complaint.contains("zk2, zk3: no answer, \(holds)"))

@@ -5,7 +5,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// `selfheal test`, as an author and a server for continuous integration call it.
+    /// Tests `selfheal test` as authors and CI servers use it.
     @Suite struct TestCommandTests {
         private static let runbook = """
             runbook: pause
@@ -39,7 +39,7 @@ extension IntegrationTests {
         @Test func `tests that pass, that fail, and that are wrong end with 0, 1 and 2`() async throws {
             try await Self.inFolder { folder in
                 let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
-                // The file itself, the runbook that it stands beside, and its folder all mean it.
+                // The test file, its runbook and its directory all select the same tests.
                 for name in [path, "\(folder)/pause.yaml", folder] {
                     let passed = try await Selfheal.run("test", "--strict", name)
                     #expect(passed.status == 0, "\(passed)")
@@ -126,7 +126,7 @@ extension IntegrationTests {
                 let spoilt = Self.runbook.replacing("pause: 1s", with: "finish: { outcome: failed }")
                 _ = try Selfheal.write(spoilt, "pause.yaml", in: folder)
                 try await life.says("watching 2 files", times: 2)
-                // The thread that started it has every other signal blocked, which the program inherits.
+                // The program inherits the starting thread's signal mask, which blocks every other signal.
                 life.signal(SIGKILL)
                 let outcome = try await life.end()
                 let rounds = outcome.output.components(separatedBy: "cases passed")
@@ -138,7 +138,7 @@ extension IntegrationTests {
 }
 
 extension IntegrationTests {
-    /// `selfheal simulate --runs`.
+    /// Tests `selfheal simulate --runs`.
     @Suite struct ManyRehearsalTests {
         private static let scenario = "examples/scenarios/quorum_down.yaml"
         private static let runbook = "runbooks/zookeeper_quorum_loss.yaml"

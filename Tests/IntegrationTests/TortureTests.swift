@@ -5,7 +5,9 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// What we say beside what happened, while the engine, the network and the hosts are in trouble; `make torture` does it for longer.
+    /// Compares reported with actual outcomes under engine, network and host faults.
+    ///
+    /// `make torture` runs a longer version.
     @Suite struct TortureTests {
         private func torture(_ arguments: String...) throws -> (status: Int32, text: String) {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
@@ -22,17 +24,17 @@ extension IntegrationTests {
             return (process.terminationStatus, text)
         }
 
-        // Goal: nothing is repeated, lost or misreported.
-        // Method: scripts/torture compares the journal with the ledgers of a practice cluster whose engine is killed at random, and of hosts
-        // that are in each trouble it knows; their engine is also killed after each of its records.
+        // Nothing is repeated, lost or misreported. `scripts/torture` compares the journal with the ledgers of a lab
+        // cluster whose engine is killed at random, and of hosts with each known fault. The engine for those hosts is
+        // also killed after each of its records.
         @Test func `whatever is killed, cut, frozen, rebooted or full, what we say is what happened`() throws {
             let outcome = try self.torture("4", "--hosts", "1", "--records", "hosts")
             #expect(outcome.status == 0, "\(outcome.text)")
             #expect(outcome.text.contains("Acts repeated, lost or misreported: none"), "\(outcome.text)")
         }
 
-        // Goal: the above would notice.
-        // Method: on the way into the hosts' shells a fault is planted in the wrapper; the seeds choose trials in which it must show.
+        // The test above would detect a bug. A fault is planted in the wrapper on its way to the hosts' shells, and the
+        // random seeds select trials that must expose it.
         @Test(arguments: [
             ("claim dropped", "start comes late", "2"),
             ("never said", "engine killed", "17"),

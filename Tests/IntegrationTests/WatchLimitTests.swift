@@ -7,7 +7,9 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// The daemon beside a real Prometheus, its caps, and its log; its one broker is down from the beginning.
+    /// Tests the daemon with a real Prometheus, its limits and its log.
+    ///
+    /// Its only broker is down from the start.
     @Suite struct WatchLimitTests {
         private let folder = "/tmp/selfheal-limits-\(UUID().uuidString.prefix(8))"
         private let ports: (broker: Int, daemon: Int, prometheus: Int)
@@ -42,7 +44,7 @@ extension IntegrationTests {
             return try Running(["serve", "--config", configuration])
         }
 
-        /// Neither a file nor Prometheus says when it has changed.
+        /// Polls until the condition holds, because neither a file nor Prometheus signals changes.
         private func eventually(_ what: Comment, _ isSo: () async throws -> Bool) async throws {
             let end = ContinuousClock.now + Selfheal.patience
             while (try? await isSo()) != true {

@@ -7,9 +7,9 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// What the daemon does when too much happens, or when it sees nothing any more.
+    /// Tests the daemon under an alert storm and under a total loss of connectivity.
     ///
-    /// Its nodes are the practice cluster's brokers, without the rest.
+    /// Its nodes are the lab's brokers, without the rest of the lab.
     @Suite struct WatchStormTests {
         private let folder = "/tmp/selfheal-storm-\(UUID().uuidString.prefix(8))"
 
@@ -22,7 +22,7 @@ extension IntegrationTests {
             return text.split(separator: "\n").map(String.init)
         }
 
-        /// Waits for a message, which leaves after the log says so.
+        /// Waits for a notification, which is sent after it is logged.
         private func heard(_ words: String) async throws {
             let end = ContinuousClock.now + .seconds(60)
             while !self.notices.contains(where: { $0.contains(words) }), ContinuousClock.now < end {
@@ -71,7 +71,7 @@ extension IntegrationTests {
                 + ["--cluster", "storm", "--hall", "\(self.folder)/hall"] + all
         }
 
-        /// Starts a broker, and waits until it takes connections.
+        /// Starts a broker, and waits until it accepts connections.
         private func startBroker(_ id: Int, _ ports: [Int]) async throws -> Running {
             var broker = try Running(self.brokerWords(id, ports))
             let end = ContinuousClock.now + Selfheal.patience
@@ -135,8 +135,8 @@ extension IntegrationTests {
             try FileManager.default.removeItem(atPath: self.folder)
         }
 
-        // Goal: more alerts than anybody could act upon: no more runs than the limit, no more messages than people can read, what is not taken is
-        // refused aloud, and memory has an end.
+        // In an alert storm, runs stay within the limit, notifications stay few, rejected alerts get an explicit error,
+        // and memory is bounded.
         @Test func `a storm of alerts starts what the limit allows, is told in a few messages and costs little`()
             async throws
         {
@@ -206,8 +206,8 @@ extension IntegrationTests {
             try FileManager.default.removeItem(atPath: self.folder)
         }
 
-        // Goal: a daemon that can write nothing down any more does not go on as if it watched.
-        // Method: its store lies on a disk of its own, which is filled up; then an alert has to be written down.
+        // A daemon that can no longer persist anything does not pretend to keep monitoring. The test fills the store's
+        // disk and then sends an alert that must be persisted.
         @Test(.enabled(if: geteuid() == 0, "only root can mount a disk that is soon full"))
         func `a full disk ends the daemon, which says why, and the next one goes on`() async throws {
             let store = "\(self.folder)/store"
@@ -241,7 +241,7 @@ extension IntegrationTests {
             let block = [UInt8](repeating: 0, count: 4_096)
             while Glibc.write(descriptor, block, block.count) > 0 {}
             close(descriptor)
-            // What is in the log already may have room for some more.
+            // The space already allocated to the log may hold a few more alerts.
             var answer = try await RawClient.post(port: ports[1], "/alertmanager", alert)
             for number in 0..<100 where answer.status == 200 {
                 let next = alert.replacingOccurrences(of: "\"t\"", with: "\"t\(number)\"")
@@ -261,15 +261,15 @@ extension IntegrationTests {
             _ = try await next.end()
         }
 
-        /// The most that a process held, in megabytes.
+        /// Returns the peak memory of a process, in megabytes.
         private static func memory(of pid: Int32) -> Int {
             let text = (try? String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8)) ?? ""
             let line = text.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }
             return (line?.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) } ?? 0) / 1_024
         }
 
-        // Goal: when the healer's own network is gone, everything looks gone; it must do nothing, and say so once.
-        // Method: daemon and nodes in a network of their own, of which the loopback goes down and comes back.
+        // When the daemon loses its own network, every node appears down. It must take no action and report that once.
+        // The daemon and nodes run in their own network namespace, whose loopback interface goes down and comes back.
         @Test(.enabled(if: geteuid() == 0 && access("/usr/sbin/ip", X_OK) == 0, "only root can make a network"))
         func `cut off from everything it does nothing, and says so once`() async throws {
             let ports = [19_091, 19_092, 19_093]

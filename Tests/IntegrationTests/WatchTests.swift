@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// The daemon, and what people say to it.
+    /// Tests the daemon and operator requests to it.
     @Suite(.lab) struct WatchTests {
         private let lab: SharedLab
 
@@ -33,7 +33,7 @@ extension IntegrationTests {
             return try self.lab.runbook(name, Self.steps, head: head)
         }
 
-        /// Stops a broker as somebody else's doing would.
+        /// Stops a broker, as an external cause would.
         private func breakBroker(_ name: String) async throws {
             let configuration = try self.lab.configuration("break")
             let steps = """

@@ -6,7 +6,7 @@ import Glibc
 import Testing
 
 extension IntegrationTests {
-    /// What the daemon makes of failures that come again, come twice, come in numbers, or outlive it.
+    /// Tests how the daemon handles failures that recur, are duplicated, occur in bulk or outlive it.
     @Suite(.lab) struct WatchedHealTests {
         private let lab: SharedLab
 
@@ -26,7 +26,7 @@ extension IntegrationTests {
             """
         }
 
-        /// Stops brokers as somebody else's doing would, numbered from zero.
+        /// Stops brokers by zero-based index, as an external cause would.
         private func stop(_ brokers: [Int], _ name: String) async throws {
             let targets = brokers.map { "brokers[\($0)]" }.joined(separator: ", ")
             let steps = """
@@ -87,7 +87,7 @@ extension IntegrationTests {
             try await self.startAll()
         }
 
-        /// Leaves the cluster as the next test wants it.
+        /// Starts all brokers, to restore the cluster for the next test.
         private func startAll() async throws {
             let steps = """
                   - id: start_all
@@ -124,7 +124,8 @@ extension IntegrationTests {
             try await self.startAll()
         }
 
-        // Goal: the end of the daemon in the middle of an act changes nothing: the act goes on, happens once, and the next daemon ends the run.
+        // If the daemon is killed during an action, the action continues and runs once, and the next daemon finishes
+        // the run.
         @Test func `a daemon that is killed in the middle of healing is followed by one that ends it`() async throws {
             let configuration = try self.lab.configuration("killed")
             let marks = "\(self.lab.folder)/marks"
@@ -168,8 +169,8 @@ extension IntegrationTests {
             try await self.end(second)
         }
 
-        // Goal: the shipped runbook on brokers that answer: most fall, people agree, and they come back one after the other, each validated before
-        // the next one begins.
+        // With the shipped runbook and responding brokers, most brokers fail, an operator approves, and they are
+        // restarted one at a time, each validated before the next.
         @Test func `most brokers fall, and are brought back one at a time`() async throws {
             let changes = [
                 ("default: 30s", "default: 1s"), ("default: 120s", "default: 3s"), ("for: 15s", "for: 2s"),
@@ -208,7 +209,7 @@ extension IntegrationTests {
             try await self.end(daemon)
         }
 
-        /// A copy of a shipped runbook, with its times shortened.
+        /// Returns a copy of a shipped runbook with shorter durations.
         private func shipped(_ name: String, _ changes: [(long: String, short: String)]) throws -> String {
             var text = try String(contentsOfFile: "\(Selfheal.repository)/runbooks/\(name).yaml", encoding: .utf8)
             for (long, short) in changes {
@@ -218,7 +219,7 @@ extension IntegrationTests {
             return try Selfheal.write(text, "\(name).yaml", in: "\(self.lab.folder)/runbooks")
         }
 
-        /// Lets the run begin that the daemon asks about, and sees it succeed.
+        /// Approves the run that the daemon asks about, and waits for it to succeed.
         private func agree(with daemon: Running, _ configuration: String) async throws {
             try await daemon.writes("may_it_start: waiting for 1 approval from role:sre")
             let run = try #require(try await self.runs(configuration).first)

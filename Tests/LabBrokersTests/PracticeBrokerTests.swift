@@ -8,7 +8,7 @@ import Probes
 import TestSupport
 import Testing
 
-/// The brokers of the practice cluster, as the program's own probe sees them.
+/// Tests the lab's brokers through the real Kafka probe.
 @Suite(.timeLimit(.minutes(5))) struct PracticeBrokerTests {
     private let prober: SocketProber
     private let folder = "/tmp/selfheal-brokers-\(UUID().uuidString.prefix(8))"
@@ -21,7 +21,7 @@ import Testing
         LabBroker.Setting(id: id, clusterID: "-practice", folder: self.folder, places: places)
     }
 
-    /// Brokers with the ids from 1 on; ports that somebody else takes in between are chosen anew.
+    /// Starts brokers with IDs from 1, choosing new ports if another process takes them first.
     private func start(_ count: Int32) throws -> (brokers: [Int32: LabBroker], places: [Int32: KafkaListenerAddress]) {
         for _ in 0..<20 {
             let listeners = try (1...count).map { _ in try ScriptedServer { _, _ in } }
@@ -70,7 +70,7 @@ import Testing
         #expect(whole.problems.isEmpty && whole.serving == true && whole.brokers == 3 && whole.controller == false)
         #expect(whole.underReplicated == 0 && whole.offline == 0 && whole.atMinISR == 0)
 
-        // The one that controls: another takes over.
+        // Stop the controller, so that another broker takes over.
         try #require(brokers[1]).stop()
         let hurt = try await self.ask(2, places)
         #expect(hurt.problems.isEmpty && hurt.serving == true && hurt.controller == true && hurt.brokers == 2)
@@ -99,7 +99,7 @@ import Testing
         }
         let fallen = try await self.ask(1, places)
         #expect(fallen.serving == true && fallen.brokers == 2)
-        // Of five neighbours in a ring the partitions of 2, 3 and 4 have nobody left: one of six, and one of four.
+        // In a ring of five, the partitions on brokers 2, 3 and 4 have no replica left: one of six, and one of four.
         #expect(fallen.offline == 2 && fallen.underReplicated == 10)
         var last = fallen
         for id in [2, 3, 4] as [Int32] {

@@ -91,7 +91,7 @@ final class StandInCluster {
         }
     }
 
-    /// Asks with the program's own probe, which is not told whether ZooKeeper has a quorum.
+    /// Queries a broker with the real probe, which does not know whether ZooKeeper has a quorum.
     func probe(
         _ id: Int32,
         _ questions: Set<KafkaProbeSpec> = [.metadata, .replication],

@@ -6,7 +6,7 @@ import Testing
 
 @testable import LabCluster
 
-/// The options, files and arithmetic of a lab with real brokers; nothing is started.
+/// Tests the options, files and calculations of a lab with real brokers, without starting anything.
 @Suite struct KafkaSetupTests {
     private static func refusal(_ change: (inout LabOptions, inout KafkaSetup) -> Void) async -> String {
         var options = Lab.options

@@ -6,9 +6,9 @@ import Testing
 
 @testable import LabCluster
 
-/// Cluster for one test, in a folder of its own, that is gone afterwards whatever happened.
+/// Creates a cluster for one test in its own directory, and always removes it afterwards.
 enum Lab {
-    /// Listens and closes whatever connects; stands for a broker here.
+    /// A stand-in broker that accepts and closes connections.
     static let standIn = [
         "/usr/bin/python3", "-c",
         """
@@ -20,7 +20,7 @@ enum Lab {
         """,
     ]
 
-    /// How long anything may take here; only a failing test waits for it.
+    /// A timeout that only a failing test reaches.
     static let patience: Duration = .seconds(120)
 
     static var newFolder: String { "/tmp/selfheal-lab-test-\(UUID().uuidString.prefix(8))" }
@@ -56,7 +56,7 @@ enum Lab {
         }
     }
 
-    /// What still runs for a lab, by pid and command line.
+    /// Returns the process ID and command line of each remaining process of a lab.
     static func processes(of folder: String) -> [String] {
         ProcessTable.read().ofLab(Layout(folder: folder)).map { entry in
             "\(entry.identity.pid): " + (Files.readText("/proc/\(entry.identity.pid)/cmdline") ?? "")
@@ -65,7 +65,7 @@ enum Lab {
 }
 
 extension LabCluster {
-    /// Runs a command on a host as a person would.
+    /// Runs a command on a host over SSH, as an operator would.
     func ssh(_ host: String, _ command: String) async throws -> ChildProcess.Outcome {
         try await ChildProcess.run(
             ["/usr/bin/ssh", "-F", self.sshConfigurationPath, "-o", "ConnectTimeout=120", host, command],
@@ -73,7 +73,7 @@ extension LabCluster {
         )
     }
 
-    /// Waits until what `srvr` says of a member is as wanted.
+    /// Waits until a member's `srvr` response satisfies the predicate.
     func wait(for name: String, _ what: String, _ isWanted: (MemberAnswer) -> Bool) async throws {
         let client = self.client(of: try self.host(name, among: self.members, called: "member"))
         try await Waiting.until("\(name) \(what)", within: Lab.patience) { () async -> Waiting.Look in
@@ -82,9 +82,9 @@ extension LabCluster {
         }
     }
 
-    /// Waits until the lab is as wanted, in every respect that the test is about.
+    /// Waits until the lab is in the expected state in every respect that the test checks.
     ///
-    /// A single look may find a member that is too busy to answer in time, or in the middle of an election.
+    /// A single probe may find a member that is too busy to answer in time, or is in the middle of an election.
     @discardableResult
     func wait(
         for verdict: LabStatus.Verdict,

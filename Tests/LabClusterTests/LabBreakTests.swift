@@ -12,7 +12,7 @@ extension LabTests {
             try await Lab.with { cluster in
                 let done = try await cluster.breakNow(.quorum)
                 #expect(done.hosts == ["zk2", "zk3"])
-                // It follows until it finds the connection to its leader closed.
+                // The member keeps following until it finds the connection to its leader closed.
                 try await cluster.wait(for: "zk1", "notices") { $0 == .notServing }
                 let broken = try await cluster.wait(for: .quorumLost) {
                     $0.members.map(\.answer) == [.notServing, .refused, .refused]
@@ -67,16 +67,16 @@ extension LabTests {
             }
         }
 
-        // Goal: a cut looks like a cut from outside and is none inside.
-        // Method: a login is open when the cut comes. Connecting to both ports of a cut host times out; the same processes
-        // live on, the login among them, and serve again once the cut is healed.
+        // A partition is visible from outside but does not affect the hosts. With a login open, connections to both
+        // ports of a partitioned host time out. Its processes, including the login, survive and serve again once the
+        // partition is healed.
         @Test func `a cut majority is silent, alive and unharmed`() async throws {
             try await Lab.with { cluster in
                 let before = try await cluster.status()
                 async let login = cluster.ssh("zk3", "until [ -e $HOME/healed ]; do sleep 0.05; done; echo still here")
                 try await Lab.untilRunning("still here", in: cluster.folder)
                 try await cluster.breakNow(.cut)
-                // It follows or leads until it misses the others for syncLimit ticks.
+                // The member keeps following or leading until the others have been silent for syncLimit ticks.
                 try await cluster.wait(for: "zk1", "notices") { $0 == .notServing }
                 let status = try await cluster.wait(for: .quorumLost) {
                     $0.members.map(\.answer) == [.notServing, .silent, .silent]
@@ -108,7 +108,7 @@ extension LabTests {
                 #expect(status.leaders.map(\.name) != [leader.name])
                 #expect(status.members.first { $0.name == leader.name }?.answer == .silent)
                 #expect(try await cluster.ssh(leader.name, "echo here").output == "here\n")
-                // Restarting it is what an operator would do, and TERM alone would never arrive.
+                // An operator would restart it, and TERM alone would never be handled.
                 let restart = try await cluster.ssh(leader.name, "\(cluster.serviceCommandPath) zookeeper restart")
                 #expect(restart.exitStatus == 0)
                 try await cluster.wait(for: .healthy)
@@ -158,7 +158,7 @@ extension LabTests {
 }
 
 extension ProcessState {
-    /// The same process, standing still.
+    /// The same process in the stopped state.
     fileprivate var frozen: ProcessState {
         guard case .running(let pid) = self else {
             return self

@@ -6,7 +6,9 @@ import Testing
 
 @testable import LabCluster
 
-/// Everything that starts real servers, one after the other: three Java machines are enough for a small computer.
+/// Tests that start real servers.
+///
+/// They run serially, because three JVMs are enough for a small machine.
 @Suite(.serialized, .timeLimit(.minutes(10)))
 struct LabTests {}
 
@@ -77,14 +79,14 @@ extension LabTests {
             }
         }
 
-        // Goal: nothing outlives a lab, however it came to run there.
-        // Method: leave a process behind over SSH, freeze a member, cut off another, and end the service command's
-        // record of a third; Lab.with then looks for what carries the lab's mark.
+        // No process outlives a lab, however it was started. The test leaves a process behind over SSH, freezes one
+        // member, partitions another, and removes the service command's record of a third. `Lab.with` then looks for
+        // processes with the lab's marker.
         @Test func `down ends strays, frozen processes and those without a pid file`() async throws {
             try await Lab.with { cluster in
                 let outcome = try await cluster.ssh("zk1", "setsid sleep 600 </dev/null >/dev/null 2>&1 &")
                 #expect(outcome == ChildProcess.Outcome(exitStatus: 0, output: ""))
-                // The login may be over before the stray is what it will be.
+                // The login may end before the stray process has called exec.
                 try await Lab.untilRunning("sleep\0600", in: cluster.folder)
                 try await cluster.breakNow(.hang, members: ["zk1"])
                 try await cluster.breakNow(.cut, members: ["zk2"])

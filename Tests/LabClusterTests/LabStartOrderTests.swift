@@ -5,10 +5,10 @@ import Testing
 
 @testable import LabCluster
 
-/// Why the order of starting is what a quorum-loss runbook is about.
+/// Shows why a quorum-loss runbook must control the start order.
 ///
-/// A majority of the disks is empty and one member holds the data. ZooKeeper lets the empty ones form a quorum among
-/// themselves, and whoever comes later has to follow it.
+/// A majority of the disks is empty and one member holds the data. ZooKeeper lets the empty members form a quorum, and
+/// a member that joins later must follow it.
 extension LabTests {
     @Suite struct LabStartOrderTests {
         @Test func `empty members started first destroy the survivor's data`() async throws {
@@ -17,7 +17,7 @@ extension LabTests {
                 try await cluster.startEmptyPair()
                 try await cluster.service(.zookeeper, "start", on: "zk1")
                 try await cluster.wait(for: "zk1", "serves") { $0.isServing }
-                // Every member is up, one leads, the process of each runs: whatever asks no more than that is content.
+                // Every member is up, one leads, and every process runs, so a check of only these facts passes.
                 try await cluster.wait(for: .dataLost) { status in
                     status.serving.count == 3 && status.members.allSatisfy { $0.tree?.missing ?? 0 > 0 }
                 }
@@ -54,9 +54,8 @@ extension LabTests {
             }
         }
 
-        // Goal: with db.autocreate=false no order loses the data.
-        // Method: the order that destroys it otherwise; then one empty member is told that it may start empty, which
-        // is what brings the quorum back.
+        // With db.autocreate=false, no start order loses the data. The test uses the order that otherwise destroys it,
+        // and then allows one empty member to start empty, which restores the quorum.
         @Test func `members that may not create a database wait for one that has it`() async throws {
             var options = Lab.options
             options.createsMissingDatabase = false
@@ -67,7 +66,7 @@ extension LabTests {
                     try await cluster.wait(for: host, "has no quorum") { $0 == .notServing }
                 }
                 try await cluster.service(.zookeeper, "stop", on: "zk2")
-                // The first start without the marker left epochs of -1 behind, with which a start with it fails.
+                // The first start without the marker left epochs of -1 behind, which make a start with the marker fail.
                 _ = try cluster.disk(of: cluster.members[1]).wipe()
                 try Files.write(cluster.layout.host("zk2").data + "/initialize", "")
                 try await cluster.service(.zookeeper, "start", on: "zk2")
@@ -78,7 +77,7 @@ extension LabTests {
 }
 
 extension LabCluster {
-    /// Starts the two empty members and waits until they are a quorum without the third.
+    /// Starts the two empty members and waits until they form a quorum without the third.
     fileprivate func startEmptyPair() async throws {
         for host in ["zk2", "zk3"] {
             try await self.service(.zookeeper, "start", on: host)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import LabCluster
 
-/// What is refused before anything is started.
+/// Tests the checks that run before anything is started.
 @Suite struct RefusalTests {
     @Test func `all that is missing is named at once, with the packages to install`() async throws {
         var options = Lab.options

@@ -5,7 +5,7 @@ import Testing
 
 @testable import LabCluster
 
-/// The service command by itself, with a daemon that is nothing but asleep.
+/// Tests the service command alone, with a daemon that only sleeps.
 @Suite struct ServiceCommandTests {
     struct Host {
         let layout: Layout

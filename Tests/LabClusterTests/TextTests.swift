@@ -6,7 +6,7 @@ import Testing
 
 @testable import LabCluster
 
-/// The texts and trees that the lab is made from; nothing is started.
+/// Tests the generated files and trees of the lab, without starting anything.
 @Suite struct TextTests {
     static let record = LabRecord(
         createdAt: Date(timeIntervalSince1970: 0),

@@ -14,7 +14,9 @@ import RunbookYAML
 import SelfhealConfiguration
 import Testing
 
-/// The protocol, from message to message; what is answered about runbooks is tested with the editor.
+/// Tests the protocol at the message level.
+///
+/// The editor tests cover the answers about runbooks.
 @Suite struct LanguageServerTests {
     struct Client {
         var server: LanguageServer
@@ -34,13 +36,13 @@ import Testing
             )
         }
 
-        /// What lies beside the open files.
+        /// A runbook on disk next to the open files.
         static let restart = "runbook: restart\nsteps: [{ id: rest, pause: 1s }]\n"
 
         private static func languages() -> EditorLanguages {
             func other(_ name: String, _ format: FileFormat) -> EditorLanguages.Other {
                 EditorLanguages.Other(grammar: RunbookGrammar(format), features: .runbook) { document in
-                    // What is checked is tested where it is; here one can see that it was asked.
+                    // The checks are tested elsewhere. This diagnostic only shows that the checker was called.
                     document.diagnostics + [
                         Diagnostic(
                             code: .init(600),
@@ -86,7 +88,7 @@ import Testing
             return self.server.tellDiagnostics().first?["params"] ?? .null
         }
 
-        /// What is told of the document, after a change of it or of another one.
+        /// Changes a document, and returns the diagnostics published for it or for another one.
         mutating func change(_ changes: JSON, of uri: String = Self.uri, telling told: String? = nil) -> JSON {
             let parameters: JSON = ["textDocument": ["uri": .string(uri), "version": 2], "contentChanges": changes]
             #expect(self.send(["jsonrpc": "2.0", "method": "textDocument/didChange", "params": parameters]) == [])
@@ -132,7 +134,7 @@ import Testing
         #expect(client.server.exitStatus == 1)
     }
 
-    // Goal: positions are in the units agreed upon, behind characters of one, two and four bytes.
+    // Positions use the negotiated encoding after characters of one, two and four bytes.
     @Test(arguments: [([], "utf-16"), (["utf-16", "utf-8"], "utf-8"), (["utf-32"], "utf-16")])
     func `the encoding is negotiated`(offered: [String], chosen: String) throws {
         var client = try Client()
@@ -170,7 +172,7 @@ import Testing
                 "text": "\nsteps: 1",
             ]
         ])
-        // What is there now is a runbook with two strange keys and steps that are none.
+        // The document is now a runbook with two unknown keys and invalid steps.
         #expect(told["diagnostics"]?.arrayValue?.isEmpty == false)
         let whole = client.change([["text": "a: 1\n"]])
         #expect(whole["diagnostics"] == [])
@@ -212,7 +214,7 @@ import Testing
         #expect(actions?[0]?["title"] == "Change to 'look'")
     }
 
-    // MARK: Wrong messages
+    // MARK: Invalid messages
 
     @Test(arguments: [
         "{bad", "[]", "1", "{}", "{\"jsonrpc\":\"2.0\",\"id\":1}", "{\"id\":1,\"method\":2}",

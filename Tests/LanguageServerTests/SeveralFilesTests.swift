@@ -5,7 +5,7 @@ import LanguageServer
 import RunVocabulary
 import Testing
 
-/// Files that have to do with one another, and files that are no runbooks.
+/// Tests files that depend on each other, and files that are not runbooks.
 @Suite struct SeveralFilesTests {
     static let caller = "runbook: caller\nsteps:\n  - id: go\n    call: { runbook: restart }\n"
     static let called = "file:///restart.yaml"
@@ -28,7 +28,7 @@ import Testing
         #expect(other["diagnostics"]?[0]?["message"]?.stringValue?.contains("'/rest.yaml'") == true)
     }
 
-    // Goal: what is being typed counts, not what lies on the disk; and who calls a file is told when it changes.
+    // The open text takes precedence over the file on disk, and callers are rechecked when it changes.
     @Test func `an open text wins over its file, and its mistakes are told where it is called`() throws {
         var client = try Self.client()
         _ = client.open(Self.caller)
@@ -93,7 +93,7 @@ import Testing
         let items = client.request("textDocument/completion", place)["result"]?["items"]?.arrayValue ?? []
         #expect(items.contains { $0["label"] == .string(key) }, "\(items)")
         #expect(!items.contains { $0["label"] == "steps" })
-        // A text that is no YAML yet has keys to offer, and none to explain.
+        // A text that is not yet valid YAML offers completions but no hover.
         guard line == 1 else {
             return
         }

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Runbooks that are started by what is sent to us.
+/// Tests runbooks that are triggered by incoming alerts.
 @Suite struct AlertTests {
     private static func plan(_ autonomy: String = "automatic", trigger: String = "") throws -> Plan {
         try PlanFixture.plan(
@@ -93,7 +93,7 @@ import Testing
         #expect(watching.launches.count == 2, "cooldown")
         watching.wait(.minutes(2))
         #expect(watching.launches.compactMap { $0.alert?.number } == [1, 2, 3])
-        // The second about the same within the hour is asked about.
+        // A second alert for the same subject within the hour needs approval.
         #expect(watching.launches.last?.plan.states.first?.state.step.text == "may_it_start")
     }
 
@@ -150,7 +150,7 @@ import Testing
         #expect(watching.launches.map(\.alert?.number) == [4])
     }
 
-    // Goal: what an alert has besides what its runbook reads makes it no other heal.
+    // Labels that the runbook does not read do not make an alert a different remediation.
     @Test func `labels that the runbook does not read free nobody from cool-down and brake`() throws {
         var watching = Self.watching(try Self.plan()) { settings in
             settings.cooldown = .minutes(1)
@@ -170,7 +170,7 @@ import Testing
         watching.wait(.minutes(2))
         #expect(watching.launches.count == 2)
         #expect(watching.decision()?.kind == .refused)
-        // Another broker is another matter.
+        // A different broker is a different subject.
         watching.send(.alerted([Self.accepted(21, Self.alert("k8"))], at: watching.now))
         #expect(watching.launches.count == 3)
     }
@@ -185,7 +185,7 @@ import Testing
         #expect(watching.notes == [.cleared("run-1", alert.text)])
     }
 
-    // MARK: Reading
+    // MARK: Parsing
 
     @Test func `a webhook's texts, numbers and truth values are labels`() throws {
         let body = #"{"service":"shop","count":3,"late":true,"more":{"a":1},"status":"firing"}"#

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// `unless:`: one thing, and not another within a time.
+/// Tests `unless:`, which inhibits a trigger if another alert arrives within a period.
 @Suite struct CallOffTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
     private static let up: [String: Fact] = ["serving": .bool(true)]
@@ -48,7 +48,7 @@ import Testing
         #expect(watching.decision()?.kind == .holding)
         #expect(watching.decision()?.reason.contains("it starts in 5m unless 'alert: Up' comes") == true)
         watching.wait(.minutes(4))
-        // Of another broker, and so no answer to the second.
+        // This alert is for another broker, so it does not inhibit the second one.
         watching.send(.alerted([Self.accepted(3, "Up", "a", at: watching.now)], at: watching.now))
         #expect(watching.answered.map(\.number) == [1, 3])
         #expect(watching.answered.first?.text == "inhibited by 'alert: Up' within 5m")
@@ -101,7 +101,7 @@ import Testing
         let planned = Self.accepted(1, "Planned", "n1", at: watching.now)
         watching.send(.alerted([planned], at: watching.now))
         if isRestarted {
-            // What the store has, and nothing of what was known of conditions but since when they hold.
+            // Keep only what the store persists: for a condition, that is the time since which it has held.
             let memory = watching.machine.memory.mapValues { known in
                 var known = known
                 known.calledOff = nil
@@ -119,7 +119,7 @@ import Testing
         watching.wait(.minutes(10))
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.reason.contains("inhibited by 'alert: Planned'") == true)
-        // Over, and there again: another time.
+        // A condition that resolves and returns is a new occurrence.
         watching.answer(Self.up, from: "n1")
         watching.wait(.minutes(1))
         watching.answer(Self.down, from: "n1")

@@ -8,12 +8,12 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// The examples of docs/watching.md, and what they are said to mean.
+/// Tests that the examples in docs/watching.md behave as documented.
 @Suite struct ConditionTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
     private static let up: [String: Fact] = ["serving": .bool(true)]
 
-    /// The runbook of the page, which starts by one of its triggers alone.
+    /// Returns the documented runbook with only one of its triggers.
     private static func plan(trigger: Int) throws -> Plan {
         let page = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../../docs/watching.md")
         let text = try String(contentsOf: page.standardizedFileURL, encoding: .utf8)

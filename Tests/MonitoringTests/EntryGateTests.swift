@@ -72,7 +72,7 @@ import Testing
         #expect(try Watching.plan().obstacleToWatching(nobody) == nil)
         #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(settings) == nil)
         #expect(try Watching.plan(autonomy: "approve").obstacleToWatching(nobody)?.contains("needs approvers") == true)
-        // Such runbooks do not pass the checker; a plan may come from before it knew.
+        // The checker rejects such runbooks, but a plan may predate that rule.
         var asking = try Watching.plan()
         asking.parameters = [PlanParameter(name: "depth", kind: .int, defaultValue: nil, description: nil)]
         #expect(asking.obstacleToWatching(settings)?.contains("'depth' has no default") == true)

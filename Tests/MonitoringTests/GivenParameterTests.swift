@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Conditions that say what their run is about.
+/// Tests conditions that pass parameters to their run.
 @Suite struct GivenParameterTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 

@@ -6,11 +6,11 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Failures that go on while nobody watches for a moment.
+/// Tests failures that persist across a daemon restart.
 @Suite struct HeldTests {
     private static let down: [String: Fact] = ["serving": .bool(false), "answered": .bool(false)]
 
-    /// A condition that must hold for five minutes, and has for two when the first watch ends.
+    /// Returns a monitor whose condition must hold for five minutes and has held for two at shutdown.
     private static func interrupted() throws -> Watching {
         var first = Watching([try Watching.plan(trigger: "for: 5m")], answers: ["n1": self.down])
         first.wait(.minutes(2))

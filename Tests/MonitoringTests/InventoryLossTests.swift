@@ -4,7 +4,7 @@
 import Monitoring
 import Testing
 
-/// Fewer nodes than before: a decision or a mistake.
+/// Tests an inventory that shrinks, either on purpose or by mistake.
 @Suite struct InventoryLossTests {
     private func names(_ range: ClosedRange<Int>) -> [String] {
         range.map { "n\($0)" }

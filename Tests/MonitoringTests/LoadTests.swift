@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Heals that can wait until the cluster has less to do.
+/// Tests remediations that are deferred until the cluster's load is low.
 @Suite struct LoadTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
@@ -18,7 +18,7 @@ import Testing
         )
     }
 
-    /// Tells the load again and again, as the daemon does.
+    /// Reports the load repeatedly, as the daemon does.
     private func wait(_ watching: inout Watching, load: Double?, memory: Double = 0, critical: Double? = nil) {
         let answers = ["busy": load, "full": memory, "bad": critical].mapValues { number in
             number.map(LoadReading.Answer.number) ?? .problem("timed out")

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Runbooks that lock the same wait for one another where nothing is lost by it.
+/// Tests that runbooks with the same lock wait for each other when waiting is harmless.
 @Suite struct LockTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
@@ -74,7 +74,7 @@ import Testing
         watching.send(.runWaits(watching.run(1), true, at: watching.now))
         watching.send(.alerted([Self.alert(1, for: "quick")], at: watching.now))
         #expect(watching.launches.map(\.plan.runbook) == ["slow", "quick"])
-        // From the answer on the lock is theirs.
+        // The run holds the lock from the moment it is approved.
         watching.end(2)
         watching.send(.runWaits(watching.run(1), false, at: watching.now))
         watching.wait(.minutes(11))

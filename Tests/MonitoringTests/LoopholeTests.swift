@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Ways around the guard rails: a restart, a late answer of people, another label.
+/// Tests that a restart, a late approval or a different label cannot bypass the guard rails.
 @Suite struct LoopholeTests {
     private static func plan(_ autonomy: String = "automatic") throws -> Plan {
         try PlanFixture.plan(
@@ -180,7 +180,7 @@ import Testing
         var inventory = Watching.inventory(nodes: 3)
         inventory.nodes[2].labels = ["edited": "yes"]
         watching.reconfigure([plan], inventory: inventory)
-        // Before it has seen anything again.
+        // Reconfigure before any new probe result arrives.
         watching.reconfigure([plan])
         watching.wait(.minutes(30))
         #expect(watching.launches.count == 1)
@@ -323,7 +323,7 @@ import Testing
         ($0.cooldown, $0.startsBeforeAsking, $0.startsBeforeRefusing) = (.zero, 9, 9)
     }
 
-    /// Lets a node be each of these for a minute, and ends every run that begins.
+    /// Puts a node through each phase for a minute, and ends every run that starts.
     private static func walk(_ node: String, through phases: String, _ watching: inout Watching) {
         for phase in phases {
             watching.answer(phase == "?" ? Watching.silence : ["serving": .bool(phase == "+")], from: node)
@@ -409,7 +409,7 @@ import Testing
         #expect(Self.alert(1, about: "a\u{1B}\u{202E}\nb").alert.text.contains("a\u{FFFD}\u{FFFD}\u{FFFD}b"))
     }
 
-    // Goal: one failure is healed once, until somebody has seen it end.
+    // A failure is remediated only once, until a probe observes that it has ended.
     @Test(arguments: ["silence", "edit", "node", "recovery"])
     func `only an end that was seen makes another failure`(between: String) throws {
         let settings = Self.eager

@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Windows in which nothing starts.
+/// Tests maintenance windows, in which no run starts.
 @Suite struct MaintenanceTests {
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("connection refused")]
 
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    // Goal: a window goes by the clock of its zone, also where clocks are set within it.
+    // A window follows the local time of its zone, even across a daylight saving change.
     @Test func `a window in a zone whose clocks are set lasts as long as its clock says`() throws {
         // A zone that goes from UTC+1 to UTC+2 on the last Sunday of March 1970, the 29th, at 02:00.
         let zone = try ZoneRules(name: "Test/Zone", file: Self.zoneFile("AAA-1BBB,M3.5.0,M10.5.0/3"))
@@ -92,12 +92,12 @@ import Testing
         let to = try #require(ClockTime("1970-03-29 04:00"))
         #expect(zone.moment(of: to).elapsed(since: zone.moment(of: from)) == .minutes(120))
         #expect(zone.text(zone.moment(of: to)) == "1970-03-29 04:00")
-        // 02:30 is never shown; it stands for the moment at which clocks are set.
+        // 02:30 does not exist on that day, and maps to the moment of the transition.
         let never = try #require(ClockTime("1970-03-29 02:30"))
         #expect(zone.text(zone.moment(of: never)) == "1970-03-29 03:00")
     }
 
-    /// A file with nothing but a rule.
+    /// Returns a zone file that contains only a rule.
     private static func zoneFile(_ rule: String) -> [UInt8] {
         let head = Array("TZif2".utf8) + [UInt8](repeating: 0, count: 15)
         let empty: [UInt8] = [UInt8](repeating: 0, count: 24)
@@ -105,7 +105,7 @@ import Testing
         return head + empty + head + one + [0, 0, 14, 16, 0, 0] + Array("AAA\0\n\(rule)\n".utf8)
     }
 
-    // MARK: That somebody watches
+    // MARK: Heartbeat
 
     @Test func `people hear that somebody watches, as often as they asked for`() throws {
         var watching = Watching([], settings: Watching.settings { $0.heartbeat = .minutes(60) })
@@ -160,7 +160,7 @@ import Testing
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.kind == .unknown)
         #expect(watching.machine.outlook(of: "heal") == text)
-        // Down for half of the window is down.
+        // A node that stays down for half of the window counts as down.
         watching.wait(.minutes(5))
         #expect(watching.notes.last == .steady("n2"))
         #expect(watching.machine.flappingNodes.isEmpty)

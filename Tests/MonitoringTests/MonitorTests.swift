@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Nodes with several monitors, each at its own pace.
+/// Tests nodes with several monitors, each with its own interval.
 @Suite struct MonitorTests {
     private static let up: [String: Fact] = ["serving": .bool(true), "answered": .bool(true)]
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("status 503")]
@@ -64,14 +64,14 @@ import Testing
 
     @Test func `each looks at its own pace, and not again before it was answered`() throws {
         var machine = try Self.machine()
-        // The first round of looks was taken by the beginning.
+        // The first round of probes was issued at startup.
         _ = Self.look(&machine, "page", Self.up, at: 0)
         var looks: [(String, Int64)] = []
         for second in Int64(0)...60 {
             for effect in machine.handle(.clockReached(at: Instant(milliseconds: second * 1_000))) {
                 if case .look(_, let monitor) = effect {
                     looks.append((monitor, second))
-                    // Half a minute long, nobody answers on the socket.
+                    // The socket does not answer for half a minute.
                     if monitor == "page" || second > 30 {
                         _ = Self.look(&machine, monitor, Self.up, at: second)
                     }
@@ -92,7 +92,7 @@ import Testing
         _ = Self.look(&machine, "page", Self.up, at: 2)
         #expect(machine.health(of: "n1") == .up && machine.hasSeenAll)
         _ = Self.look(&machine, "page", Self.down, at: 30)
-        // What the others say in between does not count for it, and not against it.
+        // Results from other monitors in between count neither for nor against this one.
         _ = Self.look(&machine, "socket", Self.up, at: 31)
         #expect(machine.health(of: "n1") == .up)
         let effects = Self.look(&machine, "page", Self.down, at: 60)
@@ -119,7 +119,7 @@ import Testing
             _ = Self.look(&machine, "socket", Self.up, at: second)
         }
         #expect(machine.decision(on: "heal")?.kind == .quiet)
-        // Three times its interval and its timeout are over.
+        // Three intervals and the timeout have passed.
         _ = Self.look(&machine, "socket", Self.up, at: 92)
         let decision = try #require(machine.decision(on: "heal"))
         #expect(decision.kind == .unknown)

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Labels such as `instance` that select a node.
+/// Tests labels such as `instance` that select a node.
 @Suite struct NodeParameterTests {
     private static let targets = #"targets: { it: { nodes: ["${{ parameters.node }}"] } }"#
     private static let probe = "{ id: look, probe: { targets: it, tcp: { port: app } } }"

@@ -6,11 +6,11 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// What starts first when not everything may start at once.
+/// Tests the start order when not all runs may start at once.
 @Suite struct OrderTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
-    /// A runbook that starts for one node alone.
+    /// Returns a runbook that triggers for only one node.
     private static func plan(_ name: String, _ severity: String, for node: String) throws -> Plan {
         var plan = try Watching.plan(name, head: "severity: \(severity)\nmass_failure: true")
         plan.selections = [Selection(name: "nodes", nodes: [NodeName(node)])]
@@ -61,7 +61,7 @@ import Testing
     }
 }
 
-/// Runs that people ask for, and those of an earlier life.
+/// Tests manually started runs and runs from before a restart.
 @Suite struct OtherRunsTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
 
@@ -114,7 +114,7 @@ import Testing
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "done")
     }
 
-    /// A run that a condition started before the daemon ended.
+    /// A run that a condition started before the daemon stopped.
     private static let taken: KnownRun = {
         var run = KnownRun(run: "old", runbook: "heal", began: Instant(milliseconds: 0))
         run.isForCondition = true

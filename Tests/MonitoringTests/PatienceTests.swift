@@ -24,7 +24,7 @@ import Testing
 
     @Test func `who becomes slower and slower is waited for longer, and not for ever`() {
         var patience = AdaptiveTimeout()
-        // A third more each time; it never waits for less than the next answer takes.
+        // Latency grows by a third each time, and the timeout never falls below the next latency.
         var answer: Int64 = 100
         while answer < 8_000 {
             #expect(Self.time(patience).count >= answer, "\(answer)")
@@ -33,7 +33,7 @@ import Testing
         }
         for _ in 0..<10 { patience.heard("a", by: "", after: .seconds(60)) }
         #expect(Self.time(patience) == .seconds(8))
-        // What one node does says nothing of another, nor one monitor of the next.
+        // Timeouts are independent for each node and each monitor.
         #expect(Self.time(patience, "b") == .seconds(1) && Self.time(patience, by: "page") == .seconds(1))
         for _ in 0..<60 { patience.heard("a", by: "", after: Milliseconds(3)) }
         #expect(Self.time(patience) == .seconds(1))

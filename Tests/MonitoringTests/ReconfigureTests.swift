@@ -7,7 +7,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// A configuration that is changed while the watch watches.
+/// Tests configuration changes while the monitor is running.
 @Suite struct ReconfigureTests {
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("connection refused")]
 
@@ -50,7 +50,7 @@ import Testing
         watching.reconfigure([], nodes: 2)
         #expect(watching.machine.health(of: "n3") == nil)
         #expect(watching.machine.hasSeenAll)
-        // An answer that was under way is none of ours any more.
+        // A result that was in flight for a removed node is ignored.
         watching.send(.looked([ProbeReport(target: "n3", facts: Self.down)], at: watching.now))
         #expect(watching.machine.health(of: "n3") == nil)
     }

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Alerts that stop repeating or resolve before their run starts.
+/// Tests alerts that stop repeating or resolve before their run starts.
 @Suite struct StaleAlertTests {
     private static let freeze = Freeze(by: "ada", because: "change", since: Instant(milliseconds: 0))
 

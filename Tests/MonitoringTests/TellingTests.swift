@@ -7,12 +7,12 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// What people hear of, and that what matters reaches them.
+/// Tests which notifications are sent, and that important ones are delivered.
 @Suite struct TellingTests {
     private static let down: [String: Fact] = ["serving": .bool(false)]
     private static let up: [String: Fact] = ["serving": .bool(true)]
 
-    /// One member is known to be down, and of two nobody knows.
+    /// Returns a quorum runbook for the case where one member is down and two are unknown.
     private static func quorum(_ name: String, trigger: String = "for: 60s") throws -> Plan {
         var plan = try Watching.plan(name, trigger: trigger)
         let quorum = try PlanFixture.plan(
@@ -76,8 +76,8 @@ import Testing
         #expect(watching.notes == [.health("n2", .unknown, problem: "Network is unreachable")])
     }
 
-    // Goal: a storm of alerts does not take the word that a heal did not help.
-    // Method: thirty alerts that start one after the other, each of which makes the next one wait anew, then a condition whose run did not help.
+    // An alert storm does not crowd out the notification that a remediation failed. Thirty alerts start in sequence,
+    // each making the next one wait again, followed by a condition whose run did not help.
     @Test func `what waits does not crowd out what went wrong`() throws {
         let alerting = try PlanFixture.plan(
             """

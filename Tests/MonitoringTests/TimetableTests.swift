@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Runbooks that are started by the clock.
+/// Tests runbooks that start on a schedule.
 @Suite struct TimetableTests {
     private static func plan(_ triggers: String..., autonomy: String = "automatic") throws -> Plan {
         try PlanFixture.plan(
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    /// Minutes after midnight of 1 January 1970, a Thursday.
+    /// Returns the instant that many minutes after midnight on Thursday, 1 January 1970.
     private static func minute(_ count: Int64) -> Instant {
         Instant(milliseconds: count * 60_000)
     }
@@ -61,7 +61,7 @@ import Testing
         watching.end(1)
         watching.wait(.minutes(41))
         #expect(watching.launches.count == 2)
-        // The run that has not ended holds back the next one, which waits in line.
+        // The unfinished run blocks the next one, which is queued.
         #expect(watching.machine.waitingAlerts == 1)
         watching.end(2)
         watching.wait(.seconds(10))
@@ -164,7 +164,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    // MARK: What is over
+    // MARK: Resolved triggers
 
     @Test func `a run whose condition does not hold any more is told so, once`() throws {
         let plan = try Watching.plan(trigger: "for: 0s")
@@ -173,7 +173,7 @@ import Testing
         watching.wait(.seconds(60))
         #expect(watching.launches.count == 1)
         #expect(watching.notes.contains { if case .cleared = $0 { true } else { false } } == false)
-        // What nobody knows is not over.
+        // An unknown condition is not resolved.
         watching.answer(Watching.silence, from: "n1")
         watching.wait(.seconds(60))
         #expect(watching.notes.contains { if case .cleared = $0 { true } else { false } } == false)

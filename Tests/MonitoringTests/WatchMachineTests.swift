@@ -11,7 +11,7 @@ import Testing
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("connection refused")]
     private static let up: [String: Fact] = ["serving": .bool(true)]
 
-    // MARK: Looking
+    // MARK: Probing
 
     @Test func `every node is looked at once in each interval, one after the other`() {
         var watching = Watching([], nodes: 5)
@@ -53,7 +53,7 @@ import Testing
         for turn in 1...40 {
             let looks = effects.compactMap { effect in if case .look(let node, _) = effect { node } else { nil } }
             seen.formUnion(looks)
-            // Each look takes five seconds, and all of them together have ten.
+            // Each probe takes five seconds, and the interval for all of them is ten.
             let reports = looks.map { ProbeReport(target: $0, facts: Self.up) }
             effects = machine.handle(.looked(reports, at: Instant(milliseconds: Int64(turn) * 5_000)))
         }
@@ -357,7 +357,7 @@ import Testing
         #expect(!watching.told.contains { $0.contains("until the trigger has cleared") })
     }
 
-    // A condition over many nodes is not worked out with each look, and the last of them may be the one that matters.
+    // A condition over many nodes is not evaluated after every probe, and the last node may be the one that matters.
     @Test func `one of many nodes is noticed as soon as one of few`() throws {
         for count in [3, 1_000] {
             var watching = Watching([try Watching.plan()], nodes: count)
@@ -377,7 +377,7 @@ import Testing
             settings: Watching.settings {
                 $0.downAfter = 1
                 $0.upAfter = 1
-                // It flaps, and this is about messages.
+                // The node flaps, but this test is about notifications, so disable flap detection.
                 $0.flapChanges = 1_000
             }
         )

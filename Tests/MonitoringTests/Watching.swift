@@ -9,10 +9,12 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// A watch over pretended nodes, in time that passes only when it is told to.
+/// A monitor over simulated nodes, with a clock that the test advances.
 struct Watching {
     private(set) var machine: MonitorMachine
-    /// What each node answers; nothing means that it does not answer in time.
+    /// The answer of each node.
+    ///
+    /// A node without an entry times out.
     var answers: [NodeName: [String: Fact]] = [:]
     private(set) var now = Instant(milliseconds: 0)
     private(set) var launches: [Launch] = []
@@ -117,7 +119,9 @@ struct Watching {
         }
     }
 
-    /// Every look is answered at once, and every start succeeds.
+    /// Sends an event.
+    ///
+    /// Every probe is answered immediately, and every start succeeds.
     mutating func send(_ event: MonitorEvent) {
         self.follow(self.machine.handle(event))
     }
@@ -159,7 +163,7 @@ struct Watching {
                 )
             case .carryOut(let run): self.carriedOut.append(run)
             case .decline(let run, let reason): self.declined.append((run, reason))
-            // Everything that is accepted is on disk at once, and nothing is accepted twice.
+            // Accepted requests are persisted immediately and are deduplicated.
             case .accept(let wishes):
                 let new = wishes.filter { !self.wishes.contains($0) }
                 self.wishes += new
@@ -180,7 +184,7 @@ struct Watching {
         RunID("run-\(number)")
     }
 
-    /// Lets time pass, waking the watch whenever it asked for it.
+    /// Advances the clock, waking the monitor at each time that it requested.
     mutating func wait(_ span: Milliseconds) {
         let end = self.now + span
         while let moment = self.machine.wakeAt, moment <= end {
@@ -194,7 +198,7 @@ struct Watching {
         self.send(.runEnded(self.run(number), outcome, at: self.now))
     }
 
-    /// What waits, the next to start first.
+    /// The queued runbooks, in start order.
     var queue: [String] {
         self.machine.queue.map(\.runbook)
     }

@@ -8,7 +8,7 @@ import Synchronization
 @testable import Notifications
 
 extension Notice {
-    /// A notice as a run would make it; 21 November 2026, 03:14:15.926.
+    /// Returns a notice as a run would create it, dated 21 November 2026, 03:14:15.926.
     static func sample(
         id: String = "r-7/notify/1",
         title: String = "Restore a quorum",
@@ -29,7 +29,7 @@ extension Notice {
     }
 }
 
-/// A clock on which every sleep is over at once and time passes by sleeping alone.
+/// A clock whose sleeps return immediately, and which advances only by sleeping.
 final class ImmediateClock: Clock, Sendable {
     struct Instant: InstantProtocol {
         var offset: Duration
@@ -65,7 +65,7 @@ final class ImmediateClock: Clock, Sendable {
     }
 }
 
-/// A channel that answers from a list and keeps what it was asked.
+/// A channel that returns scripted answers and records its calls.
 final class ListedChannel: Channel {
     typealias Answer = Result<String?, ChannelFailure>
 
@@ -99,7 +99,7 @@ final class ListedChannel: Channel {
     func check(timeout: Duration) async -> ChannelCheck { .undetermined("a listed channel has no receiver") }
 }
 
-/// Lends a libcurl driver and a folder, and takes both back.
+/// Calls the body with a libcurl driver and a temporary directory, and cleans up both.
 func withWorld(_ body: (_ transfer: CurlTransfer, _ folder: String) async throws -> Void) async throws {
     let folder = FileManager.default.temporaryDirectory.appending(path: "selfheal-\(UUID().uuidString)").path
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)

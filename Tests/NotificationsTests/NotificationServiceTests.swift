@@ -87,7 +87,7 @@ import Testing
             clock.advance(by: .seconds(12))
         }
         _ = await Self.service(["a": channel], clock).deliver(.sample(), to: ["a"])
-        // 30 s, less 12 and 1, less 12 and 2.
+        // The budget is 30 s, minus 12 and 1, then minus 12 and 2.
         #expect(channel.timeouts == [.seconds(10), .seconds(10), .seconds(3)])
     }
 
@@ -131,7 +131,7 @@ import Testing
 }
 
 @Suite(.timeLimit(.minutes(10))) struct DeliveryPlacesTests {
-    /// How many are inside, and how many ever were at once.
+    /// Counts the current and the peak number of concurrent holders.
     private final class Attendance: Sendable {
         private let count = Mutex((now: 0, most: 0))
 
@@ -177,8 +177,8 @@ import Testing
         #expect(await places.enter(patience: .seconds(50), clock: clock) == .entered)
     }
 
-    // Goal: no place is ever lost or given twice, whoever gives up when.
-    // Method: many tasks with little patience, some cancelled; afterwards exactly the limit is free.
+    // No slot is lost or granted twice, whenever a task gives up. After many tasks with short timeouts, some of them
+    // cancelled, all slots must be free.
     @Test func `places survive a crowd`() async {
         let places = DeliveryLimiter()
         let inside = Attendance()

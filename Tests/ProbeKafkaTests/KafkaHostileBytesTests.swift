@@ -7,7 +7,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// Bytes from the network never trap and never take more memory than they are worth, whatever they are.
+/// Tests that no network input causes a trap or a disproportionate allocation.
 @Suite struct KafkaHostileBytesTests {
     static var scene: ScriptedCluster {
         var scene = ScriptedCluster(alive: [1, 2, 3], controller: 1)
@@ -20,7 +20,7 @@ import Testing
         return scene
     }
 
-    /// A request with the frame of a good answer to it, and a way to read any bytes as its answer.
+    /// A request with a valid response frame, and a function that decodes arbitrary bytes as its response.
     private struct Case: Sendable {
         var frame: [UInt8]
         var read: @Sendable ([UInt8]) -> Bool
@@ -29,7 +29,7 @@ import Testing
             let isFlexible = version >= Request.api.firstFlexibleVersion
             var body = KafkaWriter(isFlexible: isFlexible)
             request.write(to: &body, version: version)
-            // The client's name is passed over already, the tags of the header are not.
+            // The client ID has already been skipped, but the header's tags have not.
             let sent = (isFlexible ? [0] : []) + body.bytes
             let answer = ScriptedBroker.answer(
                 KafkaHostileBytesTests.scene,

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// How far behind groups are, told by the coordinator and the leaders together.
+/// Tests consumer lag, which is computed from the responses of the coordinator and the leaders.
 @Suite(.timeLimit(.minutes(10))) struct KafkaLagTests {
     private static let now: Int64 = 1_790_000_000_000
 
@@ -18,7 +18,7 @@ import Testing
         self.prober = try SocketProber()
     }
 
-    /// Two partitions on two leaders with a record every ten seconds, the youngest written just now.
+    /// Two partitions on two leaders with a record every ten seconds, the newest written just now.
     private static var scene: ScriptedCluster {
         var scene = ScriptedCluster(alive: [1, 2], controller: 1)
         scene.topics["orders"] = (0..<2).map { index in
@@ -79,7 +79,7 @@ import Testing
     @Test func `a leader that moved on leaves the lag unknown`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
-        // Broker 2 knows already that it leads no more, and broker 1 does not.
+        // Broker 2 already knows that it is no longer the leader, but broker 1 does not know about the change.
         stage.cutOff(1)
         stage.change { $0.topics["orders"]?[1].leader = 1 }
         let report = await self.ask(stage, 1)

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// What a broker's going would cost.
+/// Tests the impact of stopping a broker.
 @Suite(.timeLimit(.minutes(10))) struct KafkaMarginTests {
     private static func scene(inSync: [Int32]) -> ScriptedCluster {
         var scene = ScriptedCluster(alive: [1, 2, 3], controller: 2)
@@ -16,7 +16,7 @@ import Testing
             .init(leader: 1, replicas: [1, 2, 3], inSync: inSync), .init(leader: 1, replicas: [1, 2, 3]),
         ]
         scene.leastInSync["orders"] = 2
-        // Nothing can be kept here, whoever goes.
+        // This topic has no redundancy, whichever broker stops.
         scene.topics["alone"] = [.init(leader: 3, replicas: [3])]
         return scene
     }

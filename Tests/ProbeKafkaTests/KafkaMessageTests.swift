@@ -7,7 +7,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// Messages to the byte.
+/// Tests the exact bytes of messages.
 @Suite struct KafkaMessageTests {
     static func bytes(_ hex: String) -> [UInt8] {
         let digits = hex.filter(\.isHexDigit)

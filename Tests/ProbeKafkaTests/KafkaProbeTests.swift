@@ -8,7 +8,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// Brokers that answer by a script, over real sockets.
+/// Tests the probe against scripted brokers over real sockets.
 @Suite(.timeLimit(.minutes(10))) struct KafkaProbeTests {
     private static let now: Int64 = 1_790_000_000_000
 
@@ -89,7 +89,7 @@ import Testing
         scene.topics["orders"]?[1].inSync = [2]
         let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
         defer { stage.stop() }
-        // Only the controller, which is 2, knows of moves.
+        // Only the controller, broker 2, knows about reassignments.
         for id in [1, 2] as [Int32] {
             let report = await self.ask(stage, id)
             #expect(report.underReplicated == 1 && report.reassigning == 1)
@@ -145,7 +145,7 @@ import Testing
         #expect(report.underReplicated == 350 && report.underMinISR == 350 && report.atMinISR == 0)
     }
 
-    // MARK: Views that cannot be believed
+    // MARK: Untrusted views
 
     @Test func `a broker cut off from its controller is not believed`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
@@ -237,7 +237,7 @@ import Testing
         let other = await probe.ask([.metadata], using: self.prober)
         #expect(other.answered == true && other.serving == nil && other.controller == nil)
         #expect(other.problem?.contains("it is broker 1, not broker 3") == true)
-        // Behind an address that nobody advertises it is asked.
+        // A broker is queried even through an address that is not advertised.
         probe.endpoint.address = "localhost"
         let hidden = await probe.ask([.metadata], using: self.prober)
         #expect(hidden.serving == nil && hidden.problem?.contains("it is not broker 3") == true)
@@ -266,7 +266,7 @@ import Testing
         #expect(untold.offline == 0 && untold.problem?.contains("give its 'id'") == true)
     }
 
-    // MARK: A quorum of controllers
+    // MARK: Controller quorum
 
     @Test func `the active controller is who leads the quorum`() async throws {
         var scene = Self.scene

@@ -8,7 +8,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// Brokers that are slow, broken, of another kind or hostile.
+/// Tests brokers that are slow, broken, incompatible or malicious.
 @Suite(.timeLimit(.minutes(10))) struct KafkaTroubleTests {
     let prober: SocketProber
 
@@ -138,7 +138,7 @@ import Testing
     }
 
     @Test func `a list of brokers that lead nowhere is no way to make us go there`() async throws {
-        // Broker 2 advertises port 9, on which nothing listens, and has no say.
+        // Broker 2 advertises port 9, on which nothing listens, so it does not count.
         let stage = try ScriptedBroker(Self.scene, brokers: [1])
         defer { stage.stop() }
         let report = await self.ask(stage.port(1))

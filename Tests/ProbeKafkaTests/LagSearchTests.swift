@@ -6,7 +6,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// The age of the oldest unread record, found by asking for offsets by time.
+/// Tests the search for the age of the oldest unread record, using offset lookups by timestamp.
 @Suite struct LagSearchTests {
     private static let now: Int64 = 1_790_000_000_000
 
@@ -34,7 +34,7 @@ import Testing
         var time = Self.now - Int64(random.pick(below: 30 * 86_400_000))
         var offset = Int64(random.pick(below: 1_000))
         var log = Log(records: [])
-        // Busy, quiet and bursty logs; with gaps in the offsets, as transactions and compaction leave them.
+        // Busy, quiet and bursty logs, with offset gaps as left by transactions and compaction.
         let pace = [1, 50, 1_000, 600_000, 86_400_000][random.pick(below: 5)]
         for _ in 0..<(1 + random.pick(below: 400)) {
             log.records.append((offset, min(time, Self.now)))
@@ -49,7 +49,7 @@ import Testing
         let expected = unread.map { Self.now - $0.timestamp } ?? 0
         if case .unclear(let most)? = result {
             #expect(most >= expected)
-            // Only where an offset has no record, or two records have one time.
+            // This happens only if an offset has no record, or two records have the same timestamp.
             #expect(unread?.offset != committed || unread?.timestamp == read?.timestamp)
             return
         }
@@ -57,18 +57,18 @@ import Testing
             Issue.record("\(String(describing: result)) instead of \(expected) ms")
             return
         }
-        // Never younger than it is, and hardly older.
+        // The age is never underestimated, and is overestimated only slightly.
         #expect(age >= expected && age <= expected + max(1_000, age / 32), "\(age) instead of \(expected)")
         #expect(questions <= 90)
     }
 
     @Test func `what may be a mark of a transaction or an unread record is not guessed`() {
-        // Record 10 is such a mark: it has an offset and is never read. Then a young record comes behind it.
+        // Record 10 is a transaction marker, which has an offset but is never read. A recent record then follows it.
         let ending = Log(records: [(8, Self.now - 9_000_000), (9, Self.now - 8_000_000)])
         #expect(self.search(ending, 10).result == .unclear(most: 8_000_000))
         let going = Log(records: [(9, Self.now - 8_000_000), (11, Self.now - 5_000)])
         #expect(self.search(going, 10).result == .unclear(most: 8_000_000))
-        // Where records are close together it makes no difference.
+        // The marker makes no difference if the records are close together.
         let busy = Log(records: [(9, Self.now - 8_000_000), (11, Self.now - 7_999_500), (12, Self.now)])
         #expect(self.search(busy, 10).result == .age(8_000_000))
     }

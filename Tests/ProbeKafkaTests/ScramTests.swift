@@ -6,7 +6,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// Logging in without showing the password, against examples that others published or worked out.
+/// Tests SCRAM authentication against published and independently computed examples.
 @Suite struct ScramTests {
     private static func dialogue(
         _ kind: DigestKind = .sha256,

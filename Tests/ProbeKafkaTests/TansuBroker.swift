@@ -9,9 +9,9 @@ import TestSupport
 
 @testable import ProbeKafka
 
-/// A broker that nobody here wrote: Tansu, which speaks Kafka's protocol, as a child of the tests.
+/// Runs Tansu, a third-party broker that implements the Kafka protocol, as a child process.
 ///
-/// `scripts/packages test` puts its program into the build folder.
+/// `scripts/packages test` installs its binary in the build directory.
 final class TansuBroker {
     struct SetupFailure: Error {
         var message: String
@@ -25,12 +25,12 @@ final class TansuBroker {
     private let process: Process
     private let prober: SocketProber
 
-    /// Starts one and waits until it takes connections.
+    /// Starts a broker and waits until it accepts connections.
     init(using prober: SocketProber) async throws {
         self.prober = prober
         let deadline = ContinuousClock.now + .seconds(120)
         while true {
-            // The port is free now; if somebody takes it before the broker does, the broker ends, and another one is tried.
+            // If another process takes the port before the broker does, the broker exits and another port is tried.
             let port = try Self.freePort()
             let process = Process()
             process.executableURL = Self.program
@@ -68,7 +68,9 @@ final class TansuBroker {
         self.process.waitUntilExit()
     }
 
-    /// It takes connections and never answers, from when this returns: its threads stop one after the other.
+    /// Suspends the broker and waits until all its threads have stopped.
+    ///
+    /// It then accepts connections but never responds.
     func freeze() async throws {
         guard await !freezeProcess(self.process.processIdentifier) else { return }
         throw SetupFailure(message: "Tansu does not stop")
@@ -80,9 +82,9 @@ final class TansuBroker {
         return server.port
     }
 
-    // MARK: What clients do
+    // MARK: Client requests
 
-    /// Sends one request, and returns the answer without its length.
+    /// Sends one request, and returns the response without its length prefix.
     private func send(_ api: Int16, _ version: Int16, _ body: KafkaBytes) async throws -> [UInt8] {
         var request = KafkaBytes()
         request.add(api, version)
@@ -111,7 +113,7 @@ final class TansuBroker {
     /// Appends one record, in a batch of its own.
     func append(to topic: String, _ partition: Int32, time: Int64) async throws {
         var record = KafkaBytes()
-        // Attributes, no difference in time and offset, no key, the value "x", no headers; numbers in zigzag.
+        // Attributes, zero time and offset deltas, no key, the value "x" and no headers. Numbers are zigzag-encoded.
         record.add(raw: [0, 0, 0, 1, 2, UInt8(ascii: "x"), 0])
         var tail = KafkaBytes()
         tail.add(Int16(0))
@@ -138,7 +140,7 @@ final class TansuBroker {
             }
         }
         let answer = try await self.send(0, 3, body)
-        // Number, count, topic, count and index come before the error.
+        // The correlation ID, count, topic, count and index precede the error code.
         let place = 4 + 4 + 2 + topic.utf8.count + 4 + 4
         guard answer.count > place + 1, answer[place] == 0, answer[place + 1] == 0 else {
             throw SetupFailure(message: "not appended: \(answer)")
@@ -162,7 +164,7 @@ final class TansuBroker {
         _ = try await self.send(8, 2, body)
     }
 
-    /// CRC-32C, bit by bit.
+    /// Computes CRC-32C bit by bit.
     private static func checksum(_ bytes: [UInt8]) -> UInt32 {
         ~bytes.reduce(UInt32.max) { sum, byte in
             (0..<8).reduce(sum ^ UInt32(byte)) { sum, _ in sum & 1 == 1 ? (sum >> 1) ^ 0x82F6_3B78 : sum >> 1 }

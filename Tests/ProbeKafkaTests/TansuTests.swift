@@ -8,7 +8,7 @@ import Testing
 
 @testable import ProbeKafka
 
-/// The probe against a broker that nobody here wrote.
+/// Tests the probe against a third-party broker.
 @Suite(
     .serialized,
     .timeLimit(.minutes(10)),
@@ -55,7 +55,7 @@ struct TansuTests {
     @Test func `the lag of a group is measured in records and in time`() async throws {
         let broker = try await TansuBroker(using: self.prober)
         try await broker.createTopic("orders", partitions: 2)
-        // It goes by the time at which a record arrived, so each gets a millisecond of its own.
+        // Tansu uses the arrival time of a record, so give each its own millisecond.
         var moments: [ClosedRange<Int64>] = []
         for partition in [0, 0, 0, 0, 0, 1] as [Int32] {
             let start = Self.clock
@@ -80,7 +80,7 @@ struct TansuTests {
         )
         #expect(lag.timeProblem == nil && lag.mostUnclear == 0)
         #expect(lag.messages == 4 && lag.worst.group == "billing")
-        // The oldest that was not read is record 2.
+        // The oldest unread record is record 2.
         let (least, most) = (now - moments[2].upperBound, now - moments[2].lowerBound)
         #expect(lag.worst.age >= least && lag.worst.age <= most + 300_000 / 64)
     }
@@ -99,7 +99,7 @@ struct TansuTests {
         )
         let listed = try await connection.ask(ListGroupsRequest())
         #expect(listed.groups == [ListGroupsRequest.Group(id: "billing", protocolType: "consumer")])
-        // Tansu 0.6.0 leaves the end out when it is asked for every topic: what was not told is unknown.
+        // Tansu 0.6.0 truncates the response when asked for all topics, so the lag is unknown.
         let some = await self.ask(broker, [.lag])
         #expect(some.lagMessages == nil && some.lagSeconds == nil && some.problem?.contains("OffsetFetch") == true)
     }

@@ -7,12 +7,12 @@ import Testing
 
 @testable import ProbeZooKeeper
 
-/// The script and its reader together, on folders made here, with the shells of this host.
+/// Tests the script and its parser together, on local directories and with this host's shells.
 @Suite struct DiskStateTests {
     static let shells: [[String]] = [["/bin/sh"], ["/bin/bash", "--posix"], ["/usr/bin/busybox", "sh"]]
         .filter { FileManager.default.isExecutableFile(atPath: $0[0]) }
 
-    /// A member's folder, removed when the test is over.
+    /// A member's data directory, removed when the test ends.
     private final class Folder {
         let url: URL
 
@@ -55,7 +55,7 @@ import Testing
         try self.state(of: folder, logs: logs?.path, keeping: logs, shell: shell)
     }
 
-    /// Looks into a folder, which must not be removed before the script has ended.
+    /// Inspects a directory, which must not be removed before the script has ended.
     private func state(
         of folder: Folder,
         data: String? = nil,
@@ -116,7 +116,7 @@ import Testing
             #expect(state.verdict == .intact)
             #expect(state.lastZxid == .exactly(Zxid(epoch: 1, counter: 1_000)))
             #expect(output.count < DiskStateScript.outputLimit)
-            // Normally a sixtieth of this; a script that starts a program for each record takes hours.
+            // This normally takes a sixtieth of the limit. A script that starts a program for each record takes hours.
             #expect(duration < .seconds(60))
         }
     }
@@ -254,21 +254,21 @@ import Testing
     }
 
     @Test func `what a server bears is intact, with a note`() throws {
-        // The newest snapshot is broken, an older one is whole.
+        // The newest snapshot is corrupt, and an older one is intact.
         let folder = try self.whole()
         try folder.write("version-2/snapshot.100000005", [1, 2, 3])
         let older = try self.state(folder)
         #expect(older.verdict == .intact)
         #expect(older.notes == ["snapshot.100000005 is corrupt; a server would start from snapshot.0"])
 
-        // The newest log was made and nothing written to it.
+        // The newest log was created but is still empty.
         try folder.write("version-2/log.10000000a", [])
         #expect(try self.state(folder).verdict == .intact)
         #expect(try self.state(folder).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
         try folder.write("version-2/log.10000000a", DiskWriter.logHeader, size: 64 << 20)
         #expect(try self.state(folder).lastZxid == .exactly(Zxid(epoch: 1, counter: 9)))
 
-        // Without epoch files the server makes them from the last transaction.
+        // Without epoch files, the server derives them from the last transaction.
         try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/currentEpoch"))
         try FileManager.default.removeItem(at: folder.url.appending(path: "version-2/acceptedEpoch"))
         #expect(try self.state(folder).verdict == .intact)
@@ -279,7 +279,7 @@ import Testing
         try folder.write("version-2/currentEpoch.tmp", [UInt8(ascii: "1")])
         #expect(try self.state(folder).verdict == .intact)
 
-        // A member that has just taken its snapshot from the leader.
+        // A member that has just received its snapshot from the leader.
         let synced = try Folder()
         try synced.write("version-2/snapshot.300000007", DiskWriter.snapshot())
         #expect(try self.state(synced).lastZxid == .exactly(Zxid(epoch: 3, counter: 7)))

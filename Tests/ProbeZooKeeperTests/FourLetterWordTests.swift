@@ -122,10 +122,10 @@ enum Captured {
             (reply(.refused), .refused),
             (reply(.completed, "\u{1}\u{2}"), .garbage("2 bytes that are not text")),
             (reply(.timedOut(phase: .connect)), .unknown(.timedOut(phase: .connect))),
-            // Half an answer is none, even if it would read well.
+            // A partial response is not accepted, even if it could be parsed.
             (reply(.timedOut(phase: .reply), Captured.srvrLeader), .unknown(.timedOut(phase: .reply))),
             (reply(.reset, "imok"), .unknown(.reset)),
-            // Seen of a server that is starting: the whole sentence, and no end.
+            // A starting server was observed to send the whole sentence without closing the connection.
             (reply(.timedOut(phase: .reply), Captured.notServing), .notServing),
             (
                 reply(.timedOut(phase: .reply), String(Captured.notServing.dropLast())),

@@ -21,7 +21,7 @@ import Testing
             ([follower, serving("leader")], .no),
             ([.notServing, .notServing], .no),
             ([.refused, .unknown(.timedOut(phase: .reply))], .no),
-            // Two of five are no majority.
+            // Two of five are not a majority.
             ([follower, .refused, .refused, .refused], .no),
             ([follower, .notServing], .ambiguous(follower: 0, rivals: [1])),
             ([follower, .notPermitted], .ambiguous(follower: 0, rivals: [1])),
@@ -75,7 +75,7 @@ extension ZooKeeperServerTests {
         try await leader.wait(using: self.prober) { $0 == .notServing }
         #expect(await self.report(on: leader, among: servers).serving == false)
 
-        // Of two members with equal data, the one with the higher id leads.
+        // If two members have equal data, the one with the higher ID leads.
         try follower.start()
         try await follower.waitUntilServing(using: self.prober)
         var session = try await follower.openSession(using: self.prober)

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ProbeZooKeeper
 
-/// Bytes from the network never trap, whatever they are.
+/// Tests that no network input causes a trap.
 @Suite struct HostileBytesTests {
     private static let disk = """
         selfheal-zookeeper-disk 1
@@ -26,8 +26,8 @@ import Testing
         """
 
     @Test func `changed bytes are read or refused, and nothing else`() {
-        // Goal: no answer of a target can stop the engine.
-        // Method: change, cut and repeat parts of good answers, with the same random numbers each time.
+        // No response from a target can crash the engine. The test deterministically mutates, truncates and repeats
+        // parts of valid responses.
         var random = Numbers(state: 8_412)
         let seeds: [[UInt8]] = [
             Captured.srvrLeader.bytes, Captured.mntrLeader.bytes, Captured.conf.bytes,
@@ -49,11 +49,11 @@ import Testing
             }
             understood += self.readEverything(bytes) ? 1 : 0
         }
-        // Had all been refused, or none, the changes would have tried nothing.
+        // If all inputs or none were rejected, the mutations would have tested nothing.
         #expect((1..<4_000).contains(understood))
     }
 
-    /// Whether they make a summary of a server; the rest is tried, too.
+    /// Passes the bytes to every parser, and returns whether they form a server summary.
     private func readEverything(_ bytes: [UInt8]) -> Bool {
         let text = String(decoding: bytes, as: UTF8.self)
         let summary = try? ServerSummary(parsing: text)
@@ -81,7 +81,7 @@ import Testing
         SocketReply(outcome: .completed, bytes: bytes, totalDuration: .zero)
     }
 
-    /// A small generator, so that a failure can be repeated.
+    /// A small deterministic generator, so that failures are reproducible.
     private struct Numbers: RandomNumberGenerator {
         var state: UInt64
 

@@ -4,10 +4,10 @@
 import Foundation
 import Glibc
 
-/// A TCP server that answers one connection with bytes a test has written down, whatever it is sent.
+/// A TCP server that answers one connection with scripted bytes, whatever it receives.
 final class ScriptedServer: Sendable {
     enum Step: Sendable {
-        /// Waits for so many bytes.
+        /// Waits for the given number of bytes.
         case read(Int)
         case write([UInt8])
         /// Waits until the client has closed.

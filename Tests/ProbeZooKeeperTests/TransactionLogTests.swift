@@ -5,7 +5,7 @@ import Testing
 
 @testable import ProbeZooKeeper
 
-/// Writes logs and snapshots the way ZooKeeper does, for tests that break them.
+/// Writes logs and snapshots in ZooKeeper's format, for tests that corrupt them.
 enum DiskWriter {
     static func number(_ value: UInt64, bytes: Int) -> [UInt8] {
         (0..<bytes).reversed().map { UInt8(truncatingIfNeeded: value >> (8 * UInt64($0))) }
@@ -13,7 +13,7 @@ enum DiskWriter {
 
     static let logHeader: [UInt8] = Array("ZKLG".utf8) + Self.number(2, bytes: 4) + Self.number(0, bytes: 8)
 
-    /// A record whose entry has the header of a transaction and then the payload.
+    /// Returns a record whose entry is a transaction header followed by the payload.
     static func record(_ zxid: Zxid, payload: [UInt8] = [1, 2, 3]) -> [UInt8] {
         let entry =
             self.number(0x1_0000, bytes: 8) + self.number(1, bytes: 4)
@@ -61,7 +61,7 @@ enum DiskWriter {
         let log = DiskWriter.log(1...3)
         let start = log.count - self.record.count
         for length in (start + 1)..<log.count {
-            // Cut off, and cut off with the preallocated zeros behind.
+            // Truncated, both with and without the preallocated zeros.
             for tail in [0, 500] {
                 let bytes = log.prefix(length) + [UInt8](repeating: 0, count: tail)
                 let read = TransactionLog(whole: Array(bytes))

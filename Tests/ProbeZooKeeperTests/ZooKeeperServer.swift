@@ -8,7 +8,7 @@ import Probes
 import TestSupport
 import Testing
 
-/// A real ZooKeeper server of Debian's package, as a child of the tests.
+/// A real ZooKeeper server from the Debian package, run as a child process.
 final class ZooKeeperServer {
     struct SetupFailure: Error {
         var message: String
@@ -35,7 +35,9 @@ final class ZooKeeperServer {
         )
     }
 
-    /// Prepares a member; `members` holds the quorum and election ports of all of them, in order.
+    /// Prepares a member.
+    ///
+    /// `members` holds the quorum and election ports of all members, in order.
     init(id: Int, ports: [UInt16], members: [(quorum: UInt16, election: UInt16)], in parent: URL) throws {
         self.directory = parent.appending(path: "\(id)")
         self.clientPort = ports[0]
@@ -81,7 +83,7 @@ final class ZooKeeperServer {
         self.process = process
     }
 
-    /// Ends the server at once and waits until it is gone.
+    /// Kills the server and waits until it has exited.
     func kill9() {
         guard let process else { return }
         kill(process.processIdentifier, SIGKILL)
@@ -89,25 +91,25 @@ final class ZooKeeperServer {
         self.process = nil
     }
 
-    /// Stops the server in its tracks: it takes connections and never answers.
+    /// Suspends the server, which then accepts connections but never responds.
     func freeze() async throws {
         let process = try #require(self.process)
         try #require(await freezeProcess(process.processIdentifier))
     }
 
-    /// Waits until the server has ended by itself.
+    /// Waits until the server exits on its own.
     func waitForExit() -> Int32? {
         self.process?.waitUntilExit()
         return self.process?.terminationStatus
     }
 
-    /// Asks until the answer is as wanted.
+    /// Polls until the response satisfies the predicate.
     ///
-    /// A server of another program gives no event to wait for, so this asks every 20 ms, for two minutes at most.
+    /// The server offers no event to wait for, so this polls every 20 ms for at most two minutes.
     func wait(using prober: SocketProber, until isDone: (FourLetterAnswer) -> Bool) async throws {
         let deadline = ContinuousClock.now + .seconds(120)
         var probe = self.probe
-        // A server that is just starting may answer and forget to close, which costs the whole time-out.
+        // A starting server may respond without closing the connection, which costs the whole timeout.
         probe.timeout = .seconds(1)
         while true {
             let answer = await probe.say(.srvr, using: prober)
@@ -135,7 +137,7 @@ final class ZooKeeperServer {
         )
     }
 
-    // MARK: Places
+    // MARK: Directories and ports
 
     static func temporaryDirectory() throws -> URL {
         let url = FileManager.default.temporaryDirectory.appending(path: "selfheal-zookeeper-\(UUID().uuidString)")
@@ -143,7 +145,7 @@ final class ZooKeeperServer {
         return url
     }
 
-    /// Ports that are free at this moment.
+    /// Returns ports that are currently free.
     static func freePorts(_ count: Int) throws -> [UInt16] {
         var descriptors: [Int32] = []
         defer { for descriptor in descriptors { close(descriptor) } }
@@ -164,7 +166,7 @@ final class ZooKeeperServer {
         }
     }
 
-    /// Prepares servers that know each other; none is started.
+    /// Prepares the servers of an ensemble without starting them.
     static func ensemble(of count: Int, in parent: URL) throws -> [ZooKeeperServer] {
         let ports = try self.freePorts(count * 4)
         let members = (0..<count).map { (quorum: ports[$0 * 4], election: ports[$0 * 4 + 1]) }

@@ -6,7 +6,9 @@ import ProbeZooKeeper
 import Probes
 import Testing
 
-/// Against real servers, one suite at a time: they are heavy.
+/// Tests against real servers.
+///
+/// They are resource-intensive, so the suites run serially.
 @Suite(.serialized, .enabled(if: ZooKeeperServer.isInstalled), .timeLimit(.minutes(10)))
 struct ZooKeeperServerTests {
     let prober: SocketProber
@@ -119,7 +121,7 @@ struct ZooKeeperServerTests {
         #expect(try await third.exists("/other") == nil)
     }
 
-    /// An error number leaves the session usable; the last one is thrown.
+    /// Checks that error responses leave the session usable, and throws the last one.
     private func breakRules(of server: ZooKeeperServer) async throws {
         var session = try await server.openSession(using: self.prober)
         let steps: [(ZooKeeperCode, (inout ZooKeeperSession) async throws(ZooKeeperSessionError) -> Void)] = [
@@ -141,7 +143,9 @@ struct ZooKeeperServerTests {
         _ = try await session.get("/nowhere")
     }
 
-    /// Waits until all serve and the leader has them all in sync; before that, members may still change their part.
+    /// Waits until all members serve and are in sync with the leader.
+    ///
+    /// Before that, their roles may still change.
     private func waitForQuorum(of servers: [ZooKeeperServer]) async throws {
         let deadline = ContinuousClock.now + .seconds(60)
         while ContinuousClock.now < deadline {
@@ -220,8 +224,8 @@ struct ZooKeeperServerTests {
         }
     }
 
-    // Goal: the verdict on a damaged disk is the one the real server comes to.
-    // Method: damage the same log in three ways, ask the parser, then start the server.
+    // The verdict on a damaged disk matches the real server's behaviour. The test damages the same log in three ways,
+    // runs the parser and then starts the server.
     @Test func `the disk is judged as a starting server does`() async throws {
         defer { try? FileManager.default.removeItem(at: self.directory) }
         let server = try ZooKeeperServer.ensemble(of: 1, in: self.directory)[0]
@@ -245,7 +249,7 @@ struct ZooKeeperServerTests {
         let used = try #require(log.prefix(1 << 16).lastIndex { $0 != 0 }) + 1
         #expect(log.count > 60 << 20)
 
-        // Cut within the last record: the server starts with the one before.
+        // Truncated within the last record: the server starts with the previous one.
         try log.prefix(used - 3).write(to: file)
         let torn = try self.diskState(of: server)
         #expect(torn.verdict == .intact)
@@ -274,7 +278,7 @@ struct ZooKeeperServerTests {
         try server.start()
         #expect(server.waitForExit() != 0)
 
-        // A broken snapshot, and it is the only one.
+        // The only snapshot is corrupt.
         try log.write(to: file)
         let snapshot = server.versionDirectory.appending(path: try #require(whole.snapshots.first).name)
         var broken = try Data(contentsOf: snapshot)

@@ -6,11 +6,11 @@ import Testing
 
 @testable import ProbeZooKeeper
 
-/// Sessions with servers that are not what they should be.
+/// Tests sessions with misbehaving servers.
 @Suite(.timeLimit(.minutes(10))) struct ZooKeeperSessionTests {
     private typealias Reason = ZooKeeperSessionError.Reason
 
-    /// The connect request is always of this length.
+    /// The fixed length of the connect request.
     private static let connectLength = 49
     private static let session: [UInt8] = frame { writer in
         writer.write(Int32(0))
@@ -106,7 +106,7 @@ import Testing
         }
     }
 
-    /// The reason why a ping fails when the server answers it so.
+    /// Returns the reason why a ping fails when the server sends this response.
     private func reasonForNoPing(_ answer: [UInt8], timeout: Duration = .seconds(20)) async throws -> Reason? {
         let server = try ScriptedServer([
             .read(Self.connectLength), .write(Self.session), .read(12), .write(answer), .readToEnd,

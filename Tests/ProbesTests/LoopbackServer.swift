@@ -4,9 +4,9 @@
 import Glibc
 import Synchronization
 
-/// A real TCP server on loopback whose behaviour a test writes down.
+/// A real TCP server on loopback with scripted behaviour.
 ///
-/// Connections are handled one after another on one thread, or on a thread each.
+/// Connections are handled either sequentially on one thread or on one thread each.
 final class LoopbackServer: Sendable {
     enum Handling: Sendable {
         case oneByOne
@@ -22,7 +22,9 @@ final class LoopbackServer: Sendable {
     private let listener: Int32
     private let counts = Mutex((open: 0, waiters: [CheckedContinuation<Void, Never>]()))
 
-    /// Starts listening; without a behaviour nothing is ever accepted.
+    /// Starts listening.
+    ///
+    /// Without a behaviour, no connection is ever accepted.
     init(
         backlog: Int32 = 4_096,
         address: String = "127.0.0.1",
@@ -77,7 +79,7 @@ final class LoopbackServer: Sendable {
         for waiter in waiters { waiter.resume() }
     }
 
-    /// A port on which, at this moment, nothing listens.
+    /// Returns a port on which nothing is currently listening.
     static func closedPort() throws -> UInt16 {
         let (listener, port) = try self.listen(on: "127.0.0.1", backlog: 1)
         close(listener)
@@ -117,7 +119,7 @@ final class LoopbackServer: Sendable {
     }
 }
 
-// MARK: What a behaviour is made of
+// MARK: Building blocks for behaviours
 
 func startThread(_ body: @escaping @Sendable () -> Void) {
     final class Body: Sendable {
@@ -139,7 +141,7 @@ func startThread(_ body: @escaping @Sendable () -> Void) {
     pthread_detach(thread)
 }
 
-/// Reads until so many bytes came or the peer closed.
+/// Reads until `count` bytes have arrived or the peer has closed the connection.
 @discardableResult
 func readBytes(_ count: Int, from descriptor: Int32) -> [UInt8] {
     var all: [UInt8] = []
@@ -166,13 +168,13 @@ func writeBytes(_ bytes: [UInt8], to descriptor: Int32) {
     }
 }
 
-/// Makes the coming close a reset.
+/// Makes the next close send a reset.
 func resetOnClose(_ descriptor: Int32) {
     var value = linger(l_onoff: 1, l_linger: 0)
     setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &value, socklen_t(MemoryLayout<linger>.size))
 }
 
-/// Lets this process open as many files as it may.
+/// Raises this process's open file limit to the maximum.
 func raiseOpenFileLimit() {
     var limit = rlimit()
     getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)

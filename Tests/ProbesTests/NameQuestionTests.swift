@@ -14,7 +14,7 @@ import Testing
 
     private static let name: [UInt8] = [2, 0x61, 0x62, 1, 0x63, 0]
 
-    /// An answer to the question, with these records behind it.
+    /// Returns a response to the query that contains these records.
     private static func answer(_ records: [[UInt8]], flags: UInt16 = 0x8180) -> [UInt8] {
         [0x12, 0x34, UInt8(flags >> 8), UInt8(flags & 0xFF), 0, 1, 0, UInt8(records.count), 0, 0, 0, 0] + self.name
             + [0, 1, 0, 1] + records.joined()
@@ -72,12 +72,12 @@ import Testing
             [], [0x12], [0x12, 0x35, 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0],
             [0x12, 0x34, 0x01, 0x80, 0, 1, 0, 0, 0, 0, 0, 0],
             [0x12, 0x34, 0x81, 0x80, 0, 0, 0, 0, 0, 0, 0, 0], [0x12, 0x34, 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0],
-            // A name that points at itself, forward, and at another that points at it.
+            // Compression pointers that point to themselves, forward, and in a cycle.
             answer([record([0xC0, 0x16], [1, 2, 3, 4])]), answer([record([0xC0, 0xFF], [1, 2, 3, 4])]),
             answer([record([0xC0], [])]), answer([record([0x80, 1], [1, 2, 3, 4])]),
-            // An address of three bytes, and one that ends in the middle.
+            // A three-byte address, and a truncated one.
             answer([record(name, [1, 2, 3])]), Array(answer([record(name, [1, 2, 3, 4])]).dropLast()),
-            // Cut short by the server.
+            // Truncated by the server.
             answer([record(name, [1, 2, 3, 4])], flags: 0x8380),
         ] as [[UInt8]]
     )
@@ -85,7 +85,7 @@ import Testing
         #expect(throws: DNSQuery.Malformed.self) { try Self.question().answer(in: bytes) }
     }
 
-    // Goal: no bytes make the reader fail or run on.
+    // No input makes the parser crash or loop.
     @Test func `any bytes are borne`() throws {
         var generator = SeededGenerator(seed: 7)
         let whole = Self.answer([

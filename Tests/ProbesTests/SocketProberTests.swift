@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func `a host that drops packets times out while connecting`() async throws {
-        // Nothing accepts, and the queue of the kernel holds one connection: further packets are dropped.
+        // Nothing accepts, and the kernel's queue holds one connection, so further packets are dropped.
         let server = try LoopbackServer(backlog: 0)
         defer { server.stop() }
         let reply = try await withThrowingTaskGroup(of: SocketReply.self) { group in
@@ -179,7 +179,7 @@ import Testing
     }
 
     @Test func `a name that does not exist is never called down`() async {
-        // Where no name service answers at all, "not found" cannot be said either.
+        // If no name service responds, the result cannot be "not found".
         switch await self.ask(80, timeout: .seconds(30), address: "no-such-host.invalid").outcome {
         case .nameNotFound, .unreachable, .timedOut(.lookup): break
         case let outcome: Issue.record("unexpected: \(outcome)")
@@ -196,8 +196,8 @@ import Testing
     }
 
     @Test func `a thousand targets are asked at the same time`() async throws {
-        // Goal: concurrency is real and nothing is lost or mixed up.
-        // Method: the server answers nobody until all thousand are connected, then each with its own number.
+        // Probes run concurrently, and no reply is lost or mixed up. The server waits until all thousand clients are
+        // connected, and then sends each its own number.
         raiseOpenFileLimit()
         let count = 1_000
         let held = Mutex<[Int32]>([])
@@ -242,7 +242,7 @@ import Testing
                 $0.highest = max($0.highest, $0.now)
             }
             let word = readBytes(4, from: connection)
-            // Counted before the answer, since the client may go on as soon as it has that.
+            // Update the count before responding, because the client may continue as soon as it has the response.
             peak.withLock { $0.now -= 1 }
             writeBytes(word, to: connection)
         }
@@ -420,7 +420,7 @@ import Testing
         await server.waitUntilIdle()
     }
 
-    // MARK: tasks on the prober's thread
+    // MARK: Tasks on the prober's thread
 
     @Test func `a task that prefers the prober's thread asks and goes on there`() async throws {
         let server = try LoopbackServer { readBytes(4, from: $0) }

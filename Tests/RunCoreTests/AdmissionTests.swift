@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Two commands that change the world never pass `require` on facts of which one could not show the other.
+/// Tests that two mutating commands never both pass `require` on facts that do not reflect the other command.
 @Suite struct AdmissionTests {
     static let quorum = "require: size(ensemble.filter(n, n.serving)) >= 2"
 
@@ -123,7 +123,7 @@ import Testing
         let first = try run.begin()
         #expect(try run.restart() == ["inquire x on zk1"])
         #expect(try run.ended(first, .exited(status: 0)) == ["observe zk1 zk2 zk3"])
-        // The answer comes to an earlier one in the list, too: the last of three must not starve.
+        // An earlier target in the list gets the answer too, and the last of the three must not starve.
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk2"])
         #expect(try run.carryOut() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk3"])

@@ -69,7 +69,7 @@ import Testing
         #expect(try run.vote("lin") == ["close ask", "finish escalated: 0 of 1 approvals when the time was up"])
     }
 
-    // MARK: votes that do not count
+    // MARK: Votes that do not count
 
     private func refusal(
         _ body: (inout Transcript) throws -> Void,
@@ -143,8 +143,8 @@ import Testing
         #expect(try run.vote("lin") == ["close ask#2", "finish succeeded"])
     }
 
-    // Goal: no order of arrival opens a gate twice, or opens one that was denied, cancelled or timed out first.
-    // Method: deliver the inputs below in every order, let a clock that came early come again, and look at what came out.
+    // No order of arrival opens a gate twice, or opens one that was already denied, cancelled or timed out. The test
+    // delivers the inputs below in every order, repeats a timer that came early, and checks the outcome.
     @Test func `a gate is settled once in every order of arrival`() throws {
         let start = try Transcript(Self.text())
         var choices = Choices()
@@ -178,7 +178,7 @@ import Testing
         #expect(orders == 720)
     }
 
-    /// What the first deciding input makes of the run, worked out without the machine.
+    /// Returns the outcome that the first deciding input leads to, computed without the state machine.
     private static func expected(_ order: [RunEvent]) -> RunOutcome {
         var people: Set<PersonName> = []
         for event in order {

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Timeouts and pauses that are worked out, and retries with a budget of time.
+/// Tests computed timeouts and pauses, and retries with a time budget.
 @Suite struct BudgetTests {
     private static let head = "parameters: { limit: { type: duration }, rest: { type: duration } }"
     private static let parameters: [String: Fact] = ["limit": .span(.seconds(90)), "rest": .span(.seconds(7))]

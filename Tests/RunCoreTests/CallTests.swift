@@ -202,7 +202,7 @@ import Testing
 }
 
 extension Transcript {
-    /// The same plan with other parameters.
+    /// Creates a transcript of the same plan with other parameters.
     init(of run: Transcript, parameters: [String: Fact]) throws {
         var binding = run.binding
         binding.parameters = parameters

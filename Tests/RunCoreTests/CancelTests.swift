@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// A cancel is heard in every state, and what is in flight is ended first.
+/// Tests that a run can be cancelled in every state, and stops its in-flight work first.
 @Suite struct CancelTests {
     private static let cancelled = "finish cancelled: cancelled by lin: wrong cluster"
     private static let act = "run: { targets: ensemble, command: [x], effect: changes, batch: { size: 1, pause: 1m } }"

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Commands: targets, conditions, retries, proofs, doubt and batches.
+/// Tests commands: targets, conditions, retries, verification, doubt and batches.
 @Suite struct CommandTests {
     static let verify = "verify: { tcp: { port: client }, expect: result.open, every: 10s }"
 
@@ -18,7 +18,7 @@ import Testing
         "run: { targets: \(targets), service: zookeeper, do: start }\n    timeout: 1m\n    \(more)"
     }
 
-    // MARK: targets
+    // MARK: Targets
 
     @Test func `a command goes to one target after the other`() throws {
         var run = try self.run(self.start(on: "ensemble"))
@@ -77,7 +77,7 @@ import Testing
         #expect(try run.carryOut() == ["finish succeeded"])
     }
 
-    // MARK: conditions
+    // MARK: Conditions
 
     static let quorum = "require: size(ensemble.filter(n, n.serving)) >= 2"
 
@@ -128,7 +128,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    // MARK: retries
+    // MARK: Retries
 
     @Test func `a command that failed is sent again after growing waits, each time as a new effect`() throws {
         var run = try self.run(
@@ -184,7 +184,7 @@ import Testing
         )
     }
 
-    // MARK: proof
+    // MARK: Verification
 
     @Test func `what was done is proved before it has succeeded`() throws {
         var run = try self.run(self.start(Self.verify))
@@ -206,7 +206,7 @@ import Testing
         #expect(try run.probed(serving("zk1")) == ["finish succeeded"])
     }
 
-    // Adding to something twice is another thing than adding once; who starts a service twice has started it.
+    // Adding to something is not idempotent, but starting a service is.
     @Test(arguments: [("", 1), (", repeat: safe", 2)])
     func `what was done and did not show is sent again only if that is safe`(policy: String, sendings: Int) throws {
         let command = "run: { targets: \"[ensemble[0]]\", command: [add, \"10\"], effect: changes\(policy) }"
@@ -227,7 +227,7 @@ import Testing
         #expect(try run.probed(serving("zk1")) == ["finish succeeded"])
     }
 
-    /// Answers every look the same way until nothing is looked at any more.
+    /// Answers every probe with the same facts until no probe is pending.
     private func look(_ run: inout Transcript, _ facts: [NodeName: [String: Fact]]) throws {
         for _ in 1...20 where run.openLines.contains("probe tcp client on zk1") {
             try run.probed(facts)
@@ -253,7 +253,7 @@ import Testing
         #expect(run.openLines == ["act start zookeeper on zk1 #2"])
     }
 
-    // A second sending could meet the first one alive.
+    // A second attempt could overlap with the first.
     @Test(arguments: ["", "\n    repeat: safe"])
     func `a command that may still run is not taken for undone, however often its absence is seen`(
         policy: String
@@ -342,7 +342,7 @@ import Testing
         #expect(run.machine.doubts.count == 2 - sent)
     }
 
-    // MARK: batches
+    // MARK: Batches
 
     private func batch(_ batch: String) throws -> Transcript {
         try self.run("run: { targets: ensemble, service: zookeeper, do: start, batch: { \(batch) } }")

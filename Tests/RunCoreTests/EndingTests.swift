@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Every way out of a run: failure, deadlines, cancels, and what is walked at the end.
+/// Tests every way a run can end: failures, deadlines, cancellation and the cleanup steps.
 @Suite struct EndingTests {
     static let ends = """
         on_failure:
@@ -54,7 +54,7 @@ import Testing
         try run.start()
         #expect(try run.carryOut(.exited(status: 1)) == ["act no"])
         #expect(try run.carryOut(.exited(status: 2)) == ["act no"])
-        // Why it failed is what went wrong first, whatever fails at its end.
+        // The reported reason is the first failure, even if the cleanup fails too.
         #expect(try run.carryOut(.exited(status: 3)) == ["finish failed: zk1: exit status 1"])
     }
 
@@ -75,7 +75,7 @@ import Testing
         #expect(try run.wake() == ["finish escalated: call us: zk1: exit status 1"])
     }
 
-    // MARK: visits
+    // MARK: Visits
 
     @Test func `a step that was visited too often fails the run, and says so`() throws {
         var run = try Transcript(
@@ -96,7 +96,7 @@ import Testing
         #expect(try run.probed([:]) == ["finish failed: it has already run 3 times, which is its max_visits"])
     }
 
-    // MARK: deadlines
+    // MARK: Deadlines
 
     @Test func `a step's deadline ends it, stops what is under way and takes its route`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    deadline: 30s"))
@@ -149,9 +149,9 @@ import Testing
         #expect(try run.told() == ["finish failed: the run's deadline passed"])
     }
 
-    // MARK: cancel
+    // MARK: Cancellation
 
-    /// Runbooks with the first step in each phase, and what brings it there.
+    /// A runbook for each phase of the first step, with the setup that reaches that phase.
     static let phases: [(name: String, steps: String, prepare: @Sendable (inout Transcript) throws -> Void)] = [
         ("guarding", "  - id: first\n    when: ensemble.all(n, n.serving)\n    pause: 5s", { _ in }),
         ("preparing", "  - id: first\n    set: { x: \"ensemble.filter(n, n.serving)\" }", { _ in }),

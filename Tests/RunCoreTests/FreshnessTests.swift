@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Facts that decide something are fresh; what a step found out stays as it was.
+/// Tests that decisions use fresh facts, and that step results do not change.
 @Suite struct FreshnessTests {
     @Test func `a condition asks for the facts it reads, and is decided with them`() throws {
         let text = runbook("  - id: act\n    when: ensemble.all(n, n.serving)\n    pause: 5s")
@@ -85,7 +85,7 @@ import Testing
                 """
             )
         )
-        // Which of the ensemble an index picks is not worked out: all of it is asked.
+        // The member that an index selects is not computed in advance, so the whole ensemble is probed.
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         try run.observed(serving("zk1", "zk2", "zk3"))
         #expect(try run.wake() == [])

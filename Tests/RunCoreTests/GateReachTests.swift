@@ -7,7 +7,7 @@ import Testing
 
 @testable import RunCore
 
-/// What people agree to have touched, and what is refused because they did not.
+/// Tests the scope of an approval, and that actions outside it are refused.
 @Suite struct GateReachTests {
     private static func text(_ targets: String, before: String = "", between: String = "") -> String {
         runbook(
@@ -37,7 +37,7 @@ import Testing
         #expect(try run.vote("lin") == ["close ask", "act x on zk2", "act x on zk3"])
     }
 
-    // Goal: an approval means these nodes and no others.
+    // An approval covers only the listed nodes.
     @Test func `a node that failed after people agreed is not touched`() throws {
         var run = try Transcript(Self.text(Self.down))
         try run.start()
@@ -160,7 +160,7 @@ import Testing
         #expect(run.acts.map(\.target) == ["zk3", "zk1", "zk2"])
     }
 
-    // Goal: whoever reads the list must not be surprised by an act that is not on it.
+    // The list shown to approvers must include every action that can follow.
     @Test func `every act that can follow is named, and what only looks is not`() throws {
         let steps = """
               - id: ask
@@ -195,7 +195,7 @@ import Testing
         #expect(try run.start() == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])
     }
 
-    // Goal: an empty list at the gate is a promise as well.
+    // An empty list at the gate is binding too.
     @Test func `a loop that has nothing to do at the gate does nothing later`() throws {
         let loop = """
               - id: ask

@@ -6,12 +6,12 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// What a run does not know of its own acts when it ends, and what people say of it afterwards.
+/// Tests actions that are still in doubt when a run ends, and how operators settle them afterwards.
 @Suite struct LeftInDoubtTests {
     private static let act =
         "run: { targets: ensemble, command: [x], effect: changes, repeat: never, batch: { size: 2 } }"
 
-    /// Two commands were under way, and nobody knows of either whether it is gone.
+    /// Returns a cancelled run with two commands that may both still be running.
     private func cancelled() throws -> Transcript {
         var run = try Transcript(runbook("  - id: a\n    \(Self.act)"))
         try run.start()

@@ -6,7 +6,7 @@ import RunVocabulary
 import Testing
 
 @Suite struct ParallelTests {
-    /// Branches `zk1`, `zk2` and `zk3`, each of which starts the member of its name and then looks at it.
+    /// Returns a runbook with branches `zk1`, `zk2` and `zk3`, each of which starts that member and then probes it.
     static func text(_ join: String = "all", after: String = "", keys: String = "") -> String {
         let branches = (1...3).map { number in
             """
@@ -56,7 +56,7 @@ import Testing
         #expect(try run.probed([:]) == ["tell oncall: succeeded true 'succeeded'"])
     }
 
-    // Goal: half of a branch is never left behind because another one failed.
+    // A branch is never left half done because another one failed.
     @Test func `a failure stops no other branch, and fails the step once all have ended`() throws {
         var run = try Transcript(Self.text(after: Self.report, keys: "    if_failed: tell"))
         try run.start()
@@ -78,7 +78,7 @@ import Testing
         try run.start()
         try run.carryOut(on: "zk1")
         let second = try run.begin(on: "zk2")
-        // The third was asked for and has not begun: it is given up without a word to the host.
+        // The third command was requested but has not started, so it is dropped without contacting the host.
         #expect(try run.probed([:]) == ["stop"])
         #expect(try run.ended(second, .stopped) == ["tell oncall: succeeded false 'cancelled'"])
     }
@@ -105,7 +105,7 @@ import Testing
         #expect(lines.first?.hasPrefix("finish failed: branch 'zk1': ") == true, "\(lines)")
     }
 
-    // Goal: what cannot be told is told to a person, even where enough has succeeded.
+    // An unknown outcome is reported to an operator, even if enough branches have succeeded.
     @Test func `a branch that is stopped and in doubt makes the step in doubt`() throws {
         var run = try Transcript(Self.text("any", after: Self.report, keys: "    if_in_doubt: tell"))
         try run.start()

@@ -7,7 +7,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// What can be told of a runbook before it runs.
+/// Tests the preview of a runbook before it runs.
 @Suite struct PlanPreviewTests {
     private func preview(_ steps: String, nodes: Int = 5) throws -> PlanPreview {
         let text = """
@@ -81,8 +81,8 @@ import Testing
         #expect(each.worst == start.worst * 2)
     }
 
-    // Goal: a loop is never told to be shorter than it can be.
-    // Method: lists of all kinds with a minute each, and how many minutes that is at most.
+    // A loop's duration is never underestimated. The test uses lists of every kind, at one minute per element, and
+    // checks the upper bound.
     @Test(
         arguments: [
             ("[1, 5, 10, 25, 50, 100]", 6), ("all.map(n, n.name)", 5), ("'a,b,c'.split(',')", 3), ("some + some", 4),
@@ -244,7 +244,7 @@ import Testing
         let elements = (0..<20).map(String.init).joined(separator: ",")
         let loop = "for_each: { as: i, in: '[\(elements)]', serial: 4, pause: 1m }"
         let steps = "  - { id: each, \(loop), steps: [{ id: work, when: i % 5 != 3, pause: 70s }] }"
-        // So long a rehearsal of it takes.
+        // A simulation of this runbook takes that long.
         #expect(try self.preview(steps).longest >= .seconds(700))
     }
 }

@@ -6,7 +6,7 @@ import RunVocabulary
 import TestSupport
 import Testing
 
-/// What must hold for branches, calls and undos too, whatever the world answers and wherever the engine dies.
+/// Tests the invariants of branches, calls and undos, for any responses and any crash point.
 @Suite struct RegionReplayTests {
     private static let stepLimit = 3_000
 
@@ -85,8 +85,8 @@ import Testing
         }
     }
 
-    // Goal: every run ends; nothing that began is sent again; replay gives the same state after every crash; the clock moves on.
-    // Method: let dice decide what happens next; a failure names its seed.
+    // Every run ends, no started command is resent, replay gives the same state after every crash, and time advances.
+    // Events are chosen at random, and a failure reports its random seed.
     @Test(arguments: 0..<200)
     func `a run ends well whatever happens to it`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(5_000 + seed))
@@ -99,8 +99,8 @@ import Testing
         #expect(world.run.machine.inFlight == [])
     }
 
-    // Goal: an engine may die behind every single record.
-    // Method: record runs, replay every prefix, let another engine take it up, and answer truthfully until it ends.
+    // The engine may crash after any record. The test records runs, replays every prefix, resumes it in another engine,
+    // and answers truthfully until the run ends.
     @Test(arguments: 0..<8)
     func `every prefix of a record can be taken up and brought to an end`(seed: Int) throws {
         struct First: Picker {

@@ -10,12 +10,12 @@ import Testing
 extension SeededGenerator: Picker {}
 extension Choices: Picker {}
 
-/// Takes the first of everything: the shortest way on.
+/// Always picks the first option, which is the shortest path.
 private struct FirstPicker: Picker {
     mutating func pick(below bound: Int) -> Int { 0 }
 }
 
-/// What holds whatever the world answers, in whatever order, wherever the engine dies.
+/// Tests the invariants that hold for any responses, in any order and with any crash point.
 @Suite struct ReplayTests {
     private static let stepLimit = 3_000
 
@@ -28,8 +28,8 @@ private struct FirstPicker: Picker {
         return steps
     }
 
-    // Goal: every run ends; nothing that began is sent again; replay gives the same state after every crash; the clock moves on.
-    // Method: let dice decide what happens next, three hundred times; a failure names its seed.
+    // Every run ends, no started command is resent, replay gives the same state after every crash, and time advances.
+    // Events are chosen at random in three hundred runs, and a failure reports its random seed.
     @Test(arguments: 0..<300)
     func `a run ends well whatever happens to it`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(seed))
@@ -43,8 +43,8 @@ private struct FirstPicker: Picker {
         #expect(world.run.machine.inFlight == [])
     }
 
-    // Goal: an engine may die behind every single record.
-    // Method: record runs, replay every prefix, let another engine take it up, and answer truthfully until it ends.
+    // The engine may crash after any record. The test records runs, replays every prefix, resumes it in another engine,
+    // and answers truthfully until the run ends.
     @Test(arguments: 0..<12)
     func `every prefix of a record can be taken up and brought to an end`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(1_000 + seed))
@@ -71,7 +71,7 @@ private struct FirstPicker: Picker {
         }
     }
 
-    // Goal: the same events give the same state, and states that differ are told apart.
+    // The same events give the same state, and different states are distinguishable.
     @Test func `replay gives the same state after every event`() throws {
         var dice = SeededGenerator(seed: 7)
         var run = try Transcript.ofEverything()
@@ -94,8 +94,8 @@ private struct FirstPicker: Picker {
         #expect(replayed == world.run.machine)
     }
 
-    // Goal: one command with a proof and a retry comes to a truthful end in every world there is.
-    // Method: count through every answer and every place at which the engine can die once.
+    // One command with verification and a retry always ends with an accurate outcome. The test enumerates every
+    // response and every point for a single crash.
     @Test func `one command comes to an end in every small world`() throws {
         let text = runbook(
             """

@@ -59,7 +59,7 @@ import Testing
         #expect(try run.carryOut(.exited(status: 200)) == ["finish failed: the engine's machine: answered 200"])
     }
 
-    // Goal: a gateway that gave up does not make us believe that nothing happened.
+    // A gateway error does not prove that nothing happened.
     @Test(arguments: [502, 504])
     func `a gateway's status leaves it in doubt what happened behind it`(status: Int) throws {
         var run = try Self.run("method: POST, effect: changes")

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// An engine dies, and another one takes its run up: it asks for exactly what is open.
+/// Tests that an engine that resumes a run after a crash requests exactly the pending work.
 @Suite struct ResumeTests {
     static let act =
         "  - id: act\n    run: { targets: \"[ensemble[0]]\", service: zookeeper, do: start }\n    timeout: 1m"
@@ -65,7 +65,7 @@ import Testing
         #expect(try run.wake() == ["finish succeeded"])
     }
 
-    // MARK: commands
+    // MARK: Commands
 
     @Test func `a command that did not begin is sent, the same one`() throws {
         var run = try Transcript(runbook(Self.act))
@@ -178,7 +178,7 @@ import Testing
         #expect(try RunEvent(old) == .ended("e", CommandReport(.inDoubt(reason: "why", mayStillRun: true)), at: at))
     }
 
-    // MARK: stopping
+    // MARK: Stopping
 
     @Test func `a command that is cancelled before it began is over, for this engine and the next`() throws {
         var run = try Transcript(runbook(Self.act))

@@ -9,12 +9,12 @@ import RunbookLanguage
 import RunbookSource
 import Testing
 
-/// One run, driven event by event, as an engine would; effects read as short lines.
+/// Drives one run event by event, as an engine would, and formats effects as short lines.
 struct Transcript {
     let binding: RunBinding
     private(set) var machine: RunMachine
     private(set) var events: [RunEvent] = []
-    /// What was asked for and not answered yet, in the order it was asked.
+    /// The unanswered requests, in the order they were made.
     private(set) var open: [RunEffect] = []
     private(set) var notes: [RunNote] = []
     private(set) var acts: [Action] = []
@@ -55,7 +55,7 @@ struct Transcript {
 
     // MARK: Events
 
-    /// Feeds one event and returns what is to be done, notes left out.
+    /// Sends one event and returns the resulting effects, without notes.
     @discardableResult
     mutating func send(_ event: RunEvent) throws -> [String] {
         self.events.append(event)
@@ -80,14 +80,14 @@ struct Transcript {
         }
     }
 
-    /// Takes an effect from those that are open: it is about to be answered.
+    /// Removes a pending effect that is about to be answered.
     mutating func close(_ effect: RunEffect) {
         if let index = self.open.firstIndex(of: effect) {
             self.open.remove(at: index)
         }
     }
 
-    /// Lets the second of what is open be answered before the first.
+    /// Swaps the first two pending effects, so that the second is answered first.
     mutating func swapProbes() {
         self.open.swapAt(0, 1)
     }
@@ -102,14 +102,16 @@ struct Transcript {
         try self.send(.clockReached(at: self.now + span))
     }
 
-    /// Lets the moment come that the machine waits for.
+    /// Advances the clock to the time that the machine is waiting for.
     @discardableResult
     mutating func wake(at location: Testing.SourceLocation = #_sourceLocation) throws -> [String] {
         let moment = try #require(self.machine.wakeAt, "nothing is waited for", sourceLocation: location)
         return try self.send(.clockReached(at: max(moment, self.now)))
     }
 
-    /// Answers the oldest open probe; a target that is not named gives no facts.
+    /// Answers the oldest pending probe.
+    ///
+    /// A target that is not named returns no facts.
     @discardableResult
     mutating func probed(
         _ facts: [NodeName: [String: Fact]],
@@ -133,7 +135,7 @@ struct Transcript {
         return try self.send(.probed(request, reports: reports, at: self.now))
     }
 
-    /// Answers the oldest open question for facts.
+    /// Answers the oldest pending request for facts.
     @discardableResult
     mutating func observed(
         _ facts: [NodeName: [String: Fact]],
@@ -165,7 +167,7 @@ struct Transcript {
         return act
     }
 
-    /// Sends the oldest command that is to be sent.
+    /// Starts the oldest pending command.
     @discardableResult
     mutating func begin(
         on target: NodeName? = nil,
@@ -178,7 +180,7 @@ struct Transcript {
         return act
     }
 
-    /// Sends a command and lets it end.
+    /// Starts a command and completes it.
     @discardableResult
     mutating func carryOut(
         _ ending: CommandReport.Ending = .exited(status: 0),
@@ -243,7 +245,7 @@ struct Transcript {
         return try self.send(.settled(step, settlement, at: self.now))
     }
 
-    /// The engine dies and another one takes the run up: replays what was recorded, then says that it is there.
+    /// Simulates a crash and a resume by replaying the recorded events and then sending the resume event.
     @discardableResult
     mutating func restart(
         after away: Milliseconds = .zero,
@@ -259,13 +261,13 @@ struct Transcript {
         return try self.send(.resumed(at: self.now + away))
     }
 
-    // MARK: What is to be seen
+    // MARK: Inspection
 
     var openLines: [String] {
         self.open.map(\.line)
     }
 
-    /// The outcomes of steps, in the order they were left.
+    /// The outcomes of the steps, in the order they ended.
     var left: [String] {
         self.notes.compactMap { note in
             if case .left(let key, let outcome, let reason) = note {
@@ -282,7 +284,9 @@ struct Transcript {
 }
 
 extension RunEffect {
-    /// The effect as a transcript has it; probes and acts without their request's number.
+    /// The effect as a transcript line.
+    ///
+    /// Probes and actions omit their request number.
     var line: String {
         switch self {
         case .observe(_, let nodes): "observe \(nodes.map(\.text).joined(separator: " "))"
@@ -348,7 +352,7 @@ extension Inventory {
     }()
 }
 
-/// A runbook with the selections `ensemble`, `brokers` and `none`, and these steps.
+/// Returns a runbook with these steps and the selections `ensemble`, `brokers` and `none`.
 func runbook(_ steps: String, head: String = "") -> String {
     """
     runbook: mend
@@ -362,7 +366,7 @@ func runbook(_ steps: String, head: String = "") -> String {
     """
 }
 
-/// Facts of members that serve or do not.
+/// Returns facts for serving and non-serving members.
 func serving(_ up: NodeName..., down: [NodeName] = []) -> [NodeName: [String: Fact]] {
     var facts: [NodeName: [String: Fact]] = [:]
     for node in up {

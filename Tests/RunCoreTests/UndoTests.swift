@@ -95,7 +95,7 @@ import Testing
         #expect(try run.cancel() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
-    // Goal: half undone is a person's to look at.
+    // A partial undo needs an operator's attention.
     @Test func `an undo that fails stops the undoing, and the run is escalated`() throws {
         var run = try Self.failing()
         try run.carryOut(.exited(status: 1))
@@ -117,7 +117,7 @@ import Testing
         #expect(last.hasPrefix("finish escalated: ") && last.ranges(of: "not undone").count == 1, "\(last)")
     }
 
-    // Goal: nothing is undone of which nobody knows whether it was done.
+    // An action with an unknown outcome is not undone.
     @Test func `what is in doubt is not undone blindly`() throws {
         let text =
             runbook(
@@ -226,7 +226,7 @@ import Testing
         #expect(last.hasPrefix("finish escalated") && last.hasSuffix("not undone: inner, first"), "\(last)")
     }
 
-    /// A branch whose runbook is undoing when the other one wins.
+    /// Returns a run in which one branch's runbook is undoing when the other branch wins.
     private static func losingWhileUndoing() throws -> Transcript {
         let act = "run: { local: true, command: [act], effect: changes }"
         let branches =

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// What each verb asks for, and how it comes out.
+/// Tests the requests and outcomes of each verb.
 @Suite struct VerbTests {
     static let done = "  - id: done\n    finish: { outcome: succeeded, message: fine }"
 
@@ -133,7 +133,7 @@ import Testing
         try run.probed(serving(down: ["zk1", "zk2", "zk3"]))
         try run.wake()
         try run.probed(serving(down: ["zk1", "zk2", "zk3"]))
-        // The last rest is cut short by the timeout.
+        // The timeout cuts the last interval short.
         #expect(try run.wake() == ["finish failed: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
         #expect(run.left == ["up timed_out: not within 1m: 'result.open' does not hold for zk1, zk2, zk3"])
     }
@@ -273,7 +273,7 @@ import Testing
         #expect(try run.start() == ["tell oncall: lab 4"])
     }
 
-    // MARK: choose
+    // MARK: Choose
 
     static let choice = """
           - id: look

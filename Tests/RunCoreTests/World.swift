@@ -6,20 +6,22 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// What one may pick from, whether by dice or by counting through everything.
+/// A source of choices, either random or exhaustive.
 protocol Picker {
     mutating func pick(below bound: Int) -> Int
 }
 
-/// A small world around one run: it answers what the run asks for, in any order and with any answer that is possible, remembers what
-/// it really did, and checks after every event what must always hold.
+/// A small simulated environment for one run.
+///
+/// It answers the run's requests in any order and with any possible response, records what really happened, and checks
+/// the invariants after every event.
 struct World {
     var run: Transcript
-    /// Commands that were sent and whose end has not been told.
+    /// The commands that were sent and whose end has not been reported.
     private(set) var running: [Action] = []
     private var crashesLeft: Int
     private var cancelsLeft: Int
-    /// Whether answers come in any order, or the oldest question is answered first.
+    /// Whether responses arrive in any order instead of oldest first.
     private let isUnordered: Bool
 
     init(_ run: Transcript, crashes: Int, cancels: Int, isUnordered: Bool) {
@@ -29,7 +31,9 @@ struct World {
         self.isUnordered = isUnordered
     }
 
-    /// The world as it is after these events: commands that began and have not ended are still running.
+    /// Creates the environment after these events.
+    ///
+    /// Commands that started and have not ended are still running.
     init(after events: [RunEvent], of run: Transcript) throws {
         self.init(run, crashes: 0, cancels: 0, isUnordered: false)
         for event in events {
@@ -59,7 +63,8 @@ struct World {
     }
 
     private var moves: [Move] {
-        // An engine records that a command begins together with what made it begin; all that can come between is its end.
+        // An engine records a command's start together with the event that caused it, so only a crash can come in
+        // between.
         if let act = self.run.open.firstIndex(where: { if case .act = $0 { true } else { false } }) {
             return [.answer(act)] + (self.crashesLeft > 0 ? [.crash] : [])
         }
@@ -85,9 +90,9 @@ struct World {
         self.run.open.contains { $0 == .inquire(act) || $0 == .stop(act.effect) }
     }
 
-    /// Lets one thing happen.
+    /// Performs one move.
     ///
-    /// - Returns: whether the run is still on its way.
+    /// - Returns: Whether the run is still in progress.
     mutating func step(_ picker: inout some Picker) throws -> Bool {
         guard self.run.machine.outcome == nil else {
             return false
@@ -181,14 +186,14 @@ struct World {
         try self.run.ended(act, endings[picker.pick(below: endings.count)])
     }
 
-    // MARK: What always holds
+    // MARK: Invariants
 
     private func checkAlways() throws {
         self.checkThatNothingIsSentTwice()
         try self.checkThatTheClockMovesOn()
     }
 
-    /// A command that began is never to be sent again, and no target has two commands at once.
+    /// Checks that a started command is never resent, and that no target has two commands at once.
     private func checkThatNothingIsSentTwice() {
         let began =
             self.run.began + self.run.events.compactMap { if case .began(let effect, _) = $0 { effect } else { nil } }
@@ -198,7 +203,7 @@ struct World {
         }
     }
 
-    /// A driver that sends the clock event that is asked for must not be asked for the same moment again and again.
+    /// Checks that the machine does not keep requesting the same wake-up time after it has been delivered.
     private func checkThatTheClockMovesOn() throws {
         var machine = self.run.machine
         var rounds = 0
@@ -211,7 +216,7 @@ struct World {
 }
 
 extension Transcript {
-    /// A runbook that has everything in it that can be under way at once.
+    /// Returns a run of a runbook with every kind of work that can be in flight concurrently.
     static func ofEverything() throws -> Transcript {
         try Transcript(
             runbook(

@@ -8,14 +8,14 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Ends the engine at every record and goes on with another.
+/// Crashes the engine at every record and resumes with another.
 @Suite struct CrashTests {
     enum Kind: CaseIterable, Sendable {
-        /// Durable, and nothing of what follows was done.
+        /// The record is durable, but none of its effects were performed.
         case afterRecord
-        /// What was not flushed is lost.
+        /// The unflushed records are lost.
         case tornBatch
-        /// Everything that followed from the record before was done, and nothing of it written down.
+        /// All effects of the previous record were performed, but none of their results were persisted.
         case beforeRecord
 
         func fault(_ record: Int) -> MemoryJournal.Fault {
@@ -27,7 +27,9 @@ import Testing
         }
     }
 
-    /// What happened on the hosts, without the names of the sendings: a sending that a crash prevented has another name the second time.
+    /// Returns what happened on the hosts, without effect IDs.
+    ///
+    /// An attempt that a crash prevented has a different ID the second time.
     private func deeds(_ hosts: FakeHosts) -> [String] {
         hosts.ledger.map(\.description).sorted()
     }
@@ -38,8 +40,8 @@ import Testing
         return hosts
     }
 
-    // Goal: no crash makes an act happen twice, not at all, or be reported otherwise than it was.
-    // Method: end the engine at each record in three ways, resume, and compare ledger and outcome with those of the run that nobody disturbed.
+    // No crash causes an action to be repeated, lost or misreported. The test crashes the engine at each record in
+    // three ways, resumes, and compares the ledger and outcome with an undisturbed run.
     @Test(arguments: Kind.allCases)
     func `every act happens once however the engine ends`(kind: Kind) async throws {
         let binding = try PlanFixture.binding(Sample.everything)
@@ -59,7 +61,7 @@ import Testing
         }
     }
 
-    // Goal: the same when the engine that resumes is killed too.
+    // The same holds when the resuming engine is killed too.
     @Test func `every act happens once when two engines end`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let whole = Life(binding, hosts: self.fresh())
@@ -84,7 +86,7 @@ import Testing
         }
     }
 
-    /// What the journal calls done is in the ledger, and the other way round.
+    /// Checks that the journal's completed commands match the ledger exactly.
     private func expectTruth(
         _ events: [RunEvent],
         _ hosts: FakeHosts,

@@ -9,7 +9,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// What people and clocks say to a run that an engine drives.
+/// Tests operator requests and timers on a running run.
 @Suite struct HandleTests {
     private func vote(_ person: PersonName, for gate: Gate) -> Vote {
         Vote(person: person, roles: ["sre"], decision: .granted, digest: gate.digest, comment: "")
@@ -114,8 +114,8 @@ import Testing
         #expect(life.journal.events == events)
     }
 
-    // Goal: an inbox has an end, and whoever comes after it is told so at once.
-    // Method: before the run takes anything, more people speak than it has room for.
+    // The inbox is bounded, and a request beyond its capacity is rejected immediately. The test submits more requests
+    // than fit before the run takes any.
     @Test func `who looks before the run begins sees it begun, and afterwards how it ended`() async throws {
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let early = life.driver.handle.snapshot()

@@ -50,8 +50,8 @@ import Testing
         #expect(life.hosts.complaints.isEmpty && life.journal.complaints.isEmpty)
     }
 
-    // Goal: whoever looks sees nothing that a crash could take away.
-    // Method: the end of one command waits for company that does not come, and it comes to be durable by a look.
+    // A snapshot shows nothing that a crash could lose. One command's end waits for a batch that never fills, and
+    // taking a snapshot makes it durable.
     @Test func `a look has what waits for company made durable first`() async throws {
         let life = Life(try PlanFixture.binding(Sample.pair(), nodes: 2), companyWindow: .seconds(3_600))
         life.hosts.hold("change n2")
@@ -66,7 +66,7 @@ import Testing
         #expect(try await outcome == .succeeded)
     }
 
-    // Method: were it held back, nobody would hear of it before the other has ended, which here waits for it.
+    // If this end were batched, it would not be reported until the other command ends, which here waits for it.
     @Test(.timeLimit(.minutes(5)))
     func `an end that nobody could tell again waits for no company`() async throws {
         let life = Life(
@@ -81,8 +81,8 @@ import Testing
         #expect(try await outcome == .succeeded)
     }
 
-    // Goal: whatever record cannot be written, nothing is done on its account.
-    // Method: refuse each record of a run in turn, and look at the ledger.
+    // No effect is performed for a record that could not be written. The test rejects each record of a run in turn and
+    // checks the ledger.
     @Test func `a journal that cannot be written stops the run, and nothing further is done`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let whole = Life(binding)

@@ -8,7 +8,7 @@ import RunPorts
 import RunTestSupport
 import RunVocabulary
 
-/// One life of an engine over hosts that outlive it.
+/// One engine process, with hosts that outlive it.
 struct Life {
     let journal: MemoryJournal
     let hosts: FakeHosts
@@ -57,7 +57,7 @@ struct Life {
 }
 
 enum Sample {
-    /// Batches with proof, a loop with retries, a notice, a pause, and a command here.
+    /// A runbook with verified batches, a loop with retries, a notification, a pause and a local command.
     static let everything = """
         runbook: everything
         title: A little of everything
@@ -104,7 +104,7 @@ enum Sample {
         """
     }
 
-    /// Two commands beside each other, each with a name of its own.
+    /// Returns a runbook with two concurrent commands, each with its own name.
     static func pair(_ keys: String = "") -> String {
         """
         runbook: pair

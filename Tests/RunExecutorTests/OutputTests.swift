@@ -8,11 +8,11 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// What is kept of the output of many hosts.
+/// Tests how much output is retained from many hosts.
 @Suite struct OutputTests {
     private static let text = String(repeating: "0123456789abcde\n", count: 8_192)
 
-    /// The bytes of output in the records of a run, and how many records say that something was cut.
+    /// Returns the bytes of output in a run's records, and the number of records that report truncation.
     private static func kept(_ life: Life) -> (bytes: Int, cut: Int, shares: Set<Int>) {
         var (bytes, cut) = (0, 0)
         var shares: Set<Int> = []
@@ -24,7 +24,7 @@ import Testing
         return (bytes, cut, shares)
     }
 
-    // Goal: a thousand hosts that print much neither fill the memory nor the journal, and none takes the room of another.
+    // A thousand verbose hosts fill neither memory nor the journal, and no host takes another's share.
     @Test(
         arguments: [
             Sample.oneCommand("effect: changes, batch: { size: 1000 }"),

@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Ends the engine at every record of runs with branches, calls, undos and requests.
+/// Crashes the engine at every record of runs with branches, calls, undos and requests.
 @Suite struct RegionCrashTests {
     private static let head = """
         runbook: outer
@@ -39,7 +39,7 @@ import Testing
             probe: { targets: all_nodes, tcp: { port: app } }
         """
 
-    /// Branches with a call in one, a request, then a failure and the undoing of all of it.
+    /// A runbook with branches, a call in one of them, a request, and then a failure that undoes everything.
     static let everything =
         Self.head + """
               - id: both
@@ -79,8 +79,8 @@ import Testing
         return hosts
     }
 
-    // Goal: no crash makes an act, an undo or a request happen twice or not at all.
-    // Method: end the engine at each record in three ways, resume, and compare the ledgers with those of the run that nobody disturbed.
+    // No crash causes an action, undo or request to be repeated or lost. The test crashes the engine at each record in
+    // three ways, resumes, and compares the ledgers with an undisturbed run.
     @Test(arguments: CrashTests.Kind.allCases)
     func `every act happens once however the engine ends`(kind: CrashTests.Kind) async throws {
         var binding = try PlanFixture.binding(Self.silenced, calling: ["inner.yaml": Self.callee])
@@ -105,10 +105,10 @@ import Testing
         }
     }
 
-    /// The same without the act that endangers data, which would want a gate.
+    /// The same runbook without the data-endangering effect, which would require a gate.
     private static let silenced = Self.everything.replacing("effect: moves_data", with: "effect: changes")
 
-    // Goal: a request that may have been sent is never sent again by itself.
+    // A request that may have been sent is never resent automatically.
     @Test func `a request without a key is in doubt after a crash, and waits for a person`() async throws {
         let text =
             Self.head + """
@@ -151,7 +151,7 @@ import Testing
 
             """
 
-    // Goal: a secret reaches who it is for, and nothing that is kept.
+    // A secret reaches its recipient and is never persisted.
     @Test func `a secret is sent, and stands in no record, no effect and no binding`() async throws {
         let secret = "open-sesame-4711"
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
@@ -171,7 +171,7 @@ import Testing
         #expect(!(try JSONEncoding.encode(binding).text).contains(secret))
     }
 
-    // Goal: what a server shows is kept like what a command prints.
+    // A server's response is masked like a command's output.
     @Test func `a secret that an answer to a probe shows stands in no record`() async throws {
         let secret = "open-sesame-4711"
         let look = "  - id: look\n    probe: { targets: nodes, tcp: { port: app } }\n"

@@ -9,7 +9,7 @@ import Testing
 
 @testable import RunExecutor
 
-/// Secrets in what commands print.
+/// Tests the masking of secrets in command output.
 @Suite struct SecretMaskTests {
     private static let secret = "s3cr3t/with+signs & more?"
     private let mask = SecretMask([Self.secret, "abc"])
@@ -102,7 +102,7 @@ import Testing
         #expect(stream.pass("err", isError: true) == "err")
         #expect(stream.finish(isError: false) == "s3cr")
         #expect(self.mask.mask("s3cr") == "s3cr")
-        // Too short to be looked for.
+        // Too short to be masked.
         #expect(self.mask.mask("abc") == "abc")
     }
 

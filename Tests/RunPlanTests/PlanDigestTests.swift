@@ -50,8 +50,7 @@ import Testing
         #expect(try plan(of: everything, path: "a.yaml").digest == plan(of: everything, path: "b/c.yaml").digest)
     }
 
-    // Goal: an approval of one plan never fits another.
-    // Method: change one word at a time, each with a meaning.
+    // An approval of one plan never matches another. The test changes one meaningful word at a time.
     @Test(
         arguments: [
             ("default: gentle", "default: hard"), ("default: 2m", "default: 3m"), ("role: host", "role: disk"),

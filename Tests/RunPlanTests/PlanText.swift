@@ -6,7 +6,7 @@ import RunbookCompiler
 import RunbookSource
 import Testing
 
-/// The plan of a text with nothing wrong.
+/// Returns the plan of a valid runbook.
 func plan(
     of text: String,
     path: String = "runbook.yaml",
@@ -17,7 +17,7 @@ func plan(
     return try #require(checked.plan, "\(rendered)", sourceLocation: location)
 }
 
-/// Says everything that the language has at least once.
+/// A runbook that uses every language feature at least once.
 let everything = """
     runbook: everything
     title: All of it

@@ -56,7 +56,7 @@ import Testing
         #expect(routes.destination(of: .cancelled) == .fail)
     }
 
-    // MARK: host functions
+    // MARK: Host functions
 
     private func evaluate(_ text: String, _ variables: [String: CELValue]) throws -> CELValue {
         let expression = try #require(CELExpression.parse(text).0)

@@ -5,7 +5,7 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-/// Values of the configuration in a plan.
+/// Tests configuration settings in a plan.
 @Suite struct SettingTests {
     private static func plan() -> Plan {
         let place = Place(line: 1, column: 1)

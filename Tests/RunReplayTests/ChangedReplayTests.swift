@@ -8,7 +8,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Recorded runs against changed runbooks.
+/// Tests replays of recorded runs against changed runbooks.
 @Suite struct ChangedReplayTests {
     private func replay(
         _ text: String = Recorded.everything,
@@ -41,7 +41,7 @@ import Testing
         #expect(replay.parting == nil, "\(replay.text())")
     }
 
-    // Goal: where it parts is named, with both decisions; and it goes on by what was recorded.
+    // The divergence is reported with both decisions, and the replay continues with the recorded responses.
     @Test func `a pause that is taken out parts there, and all else is answered from the record`() async throws {
         let replay = try await self.replay(exchanging: "pause: 5s", for: "pause: 1s")
         let parting = try #require(replay.parting)
@@ -61,7 +61,7 @@ import Testing
         #expect(replay.outcome == .succeeded, "\(text)")
     }
 
-    // Goal: nothing is invented. A command that was never sent, and a look after commands that were not, have no evidence.
+    // Nothing is invented. There is no evidence for a command that was never sent, or for a probe after such a command.
     @Test func `a command that the run never sent is a gap, and there it stops`() async throws {
         let replay = try await self.replay(exchanging: "command: [local, act]", for: "command: [local, deed]")
         let gap = try #require(replay.gaps.first)
@@ -103,7 +103,7 @@ import Testing
         #expect(replay.outcome == .succeeded, "\(replay.text())")
     }
 
-    // Goal: a command that ran out of its time says nothing about what it does in more time.
+    // A command that timed out is no evidence for its result with a longer timeout.
     @Test func `a time limit that was reached parts from one that is longer`() async throws {
         let hosts = FakeHosts()
         hosts.end("local act", with: [.timedOut])
@@ -130,7 +130,7 @@ import Testing
         #expect(gap.reason == "the recorded run requested no approval there")
     }
 
-    // Goal: that nobody answers for longer than the recorded gate was open is not made up.
+    // The replay does not assume that approvers stay silent for longer than the recorded gate was open.
     @Test func `a gate that is open for longer than it was is a gap from then on`() async throws {
         let gate = """
             runbook: asking
@@ -145,7 +145,7 @@ import Testing
         #expect(gap.step == "allow" && gap.at == .seconds(8), "\(longer.text())")
         #expect(gap.reason == "the recorded approval request was already closed")
         #expect(longer.outcome == nil)
-        // Of what was silence for eight seconds, five are known.
+        // Eight seconds without a vote were recorded, which covers five.
         let shorter = try await self.replay(gate, exchanging: "timeout: 8s", for: "timeout: 5s")
         #expect(shorter.gaps.isEmpty && shorter.outcome == .failed, "\(shorter.text())")
     }

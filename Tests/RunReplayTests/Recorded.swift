@@ -9,7 +9,7 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Runs carried out by the executor on pretend hosts, and what its journal holds of them.
+/// Executes runs on fake hosts and returns their journals.
 enum Recorded {
     static func run(
         _ text: String,
@@ -53,7 +53,9 @@ enum Recorded {
         return plan
     }
 
-    /// The text with one part of it exchanged, which must be there.
+    /// Returns the text with one part replaced.
+    ///
+    /// That part must be present.
     static func changed(_ text: String, _ old: String, _ new: String) throws -> String {
         let parts = text.split(separator: old, maxSplits: 1, omittingEmptySubsequences: false)
         try #require(parts.count == 2, "there is no '\(old)'")

@@ -9,10 +9,10 @@ import RunTestSupport
 import RunVocabulary
 import Testing
 
-/// Runs that the executor carried out and recorded, again.
+/// Tests replays of runs that the executor recorded.
 @Suite struct ReplayTests {
-    // Goal: what was decided live is decided again, whatever the engine went through.
-    // Method: the executor's own journals, whole, resumed after a crash at every record, and cancelled.
+    // Replay reaches the same decisions as the live run. The test uses the executor's journals of complete runs, runs
+    // resumed after a crash at every record, and cancelled runs.
     @Test func `a recorded run is decided again as it was, record for record`() async throws {
         let recording = try await Recorded.run(Recorded.everything)
         let replay = Replay(recording)
@@ -44,8 +44,8 @@ import Testing
         #expect(replay.verdict.contains("still in progress, at begin"), "\(replay.verdict)")
     }
 
-    // Goal: a record that does not follow from what is decided is named.
-    // Method: take one record out, or exchange one, in each place where it is the answer to something.
+    // A record that does not follow from the decisions is reported. The test removes or replaces each record that
+    // answers a request.
     @Test func `a record that is missing is found at the next one`() async throws {
         let whole = try await Recorded.run(Recorded.everything)
         for index in whole.events.indices.dropLast() {

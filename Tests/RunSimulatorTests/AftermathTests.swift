@@ -6,7 +6,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-// Goal: a run is judged by what becomes of the cluster, not by its own last word.
+// A run is judged by the resulting state of the cluster, not by its own outcome.
 @Suite struct AftermathTests {
     private static func rehearse(_ runbook: String, _ scenario: String) throws -> SimulationResult {
         let plan = try Rehearsing.plan(text: runbook)
@@ -14,7 +14,7 @@ import Testing
         return try #require(result)
     }
 
-    /// Starts two members that have lost their data, and goes.
+    /// A runbook that starts two members that have lost their data, and then ends.
     private static let hasty = """
         runbook: hasty
         targets: { ensemble: { role: zookeeper } }
@@ -40,7 +40,7 @@ import Testing
         #expect(harm.at > result.endedAt && !result.isWell)
     }
 
-    // The commands succeed, and the brokers give up one after the other.
+    // The commands succeed, but the brokers exit one after another.
     @Test func `a run that leaves partitions offline has not recovered anything`() throws {
         let result = try Self.rehearse(
             """
@@ -109,7 +109,7 @@ import Testing
     }
 }
 
-// Goal: several runs of one watch are told, timed and judged each by itself.
+// Several runs under one daemon are each reported, timed and judged separately.
 @Suite struct SeveralRunTests {
     private static func rehearse(_ commands: String = "") throws -> SimulationResult {
         try Rehearsing.run(

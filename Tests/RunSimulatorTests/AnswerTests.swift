@@ -8,7 +8,7 @@ import RunVocabulary
 import RunbookSource
 import Testing
 
-/// What a scenario has probes told, and how that meets what the world does by itself.
+/// Tests scripted probe answers and their interaction with the simulated cluster.
 @Suite struct AnswerTests {
     private static func world(_ answers: String) throws -> SimulatedCluster {
         let text = """
@@ -74,7 +74,7 @@ import Testing
         #expect(health["status"] == .int(503) && health["body"] == .string("busy"))
         let page = ProbeRequest.Question.http(url: "https://status.example.com/", port: nil, path: "/")
         #expect(world.scriptedFacts(of: nil, asking: page)["status"] == .int(204))
-        // The path of a whole address, as a request has one, is a path too.
+        // The path of a full URL, as in a request, also matches.
         let service = ProbeRequest.Question.http(url: "http://connect:8083/health", port: nil, path: "")
         #expect(world.scriptedFacts(of: nil, asking: service)["status"] == .int(503))
         let other = ProbeRequest.Question.http(url: "http://connect:8083/v2/health", port: nil, path: "")

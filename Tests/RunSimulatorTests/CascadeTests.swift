@@ -6,7 +6,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// What the runbook against cascades refuses, and where it stops.
+/// Tests what the cascade runbook refuses, and where it stops.
 @Suite struct CascadeTests {
     static func rehearse(_ rest: String, cluster: String = "{ zookeeper: 3, brokers: 5 }") throws -> SimulationResult {
         let text = """

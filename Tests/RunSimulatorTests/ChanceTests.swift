@@ -78,8 +78,8 @@ import Testing
         #expect(abs(stops[0] - 48) <= 2 && abs(stops[1] - 95) <= 2, "\(stops)")
     }
 
-    // Goal: what has a chance happens in about so many rehearsals, and the same seed always decides the same.
-    // Method: two hundred seeds in a world in which a broker may die, its start may fail, and the person may sleep.
+    // Probabilistic events occur at about their rate, and the same random seed always gives the same result. In two
+    // hundred simulations, a broker may die, its start may fail, and the approver may not respond.
     @Test func `faults, mishaps and answers have their chances`() throws {
         let plan = try Rehearsing.plan(
             text: """

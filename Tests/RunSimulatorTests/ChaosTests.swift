@@ -8,12 +8,12 @@ import RunVocabulary
 import RunbookSource
 import Testing
 
-/// Faults that nobody thought of, before and while the shipped runbook works.
+/// Tests the shipped runbook with random faults before and during its run.
 @Suite struct ChaosTests {
     static let seeds: ClosedRange<UInt64> = DataLossTests.isLong ? 1...3_000 : 1...60
 
-    // Goal: whatever fails and whenever, the runbook does not turn a loss of quorum into a loss of data.
-    // Method: three to six random faults before and during the run; one copy of the data always survives them.
+    // No fault at any time makes the runbook turn a loss of quorum into a loss of data. The test injects three to six
+    // random faults before and during the run, which one copy of the data always survives.
     @Test func `no order of faults makes the shipped runbook harm data`() throws {
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         var outcomes: Set<RunOutcome> = []
@@ -22,7 +22,7 @@ import Testing
             try #require(result.harms.isEmpty, "seed \(seed):\n\(result.text)")
             result.outcome.map { _ = outcomes.insert($0) }
         }
-        // Situations that have to come up, or the faults are not worth their name.
+        // These outcomes must occur, or the faults are too weak.
         #expect(outcomes.isSuperset(of: [.succeeded, .notNeeded, .escalated]))
     }
 
@@ -50,7 +50,8 @@ import Testing
         scenario.until = .minutes(120)
         var wiped: Set<NodeName> = []
         if seed.isMultiple(of: 2) {
-            // Half of the worlds begin with the worst: a majority's disks are gone, and who has the data is down.
+            // Half of the scenarios start with the worst case: a majority has lost its disks, and the member with the
+            // data is down.
             let first = generator.number(below: size)
             let names = (0..<size).map { NodeName("zk\((first + $0) % size + 1)") }
             let majority = Int(size / 2 + 1)

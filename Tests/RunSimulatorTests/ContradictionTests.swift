@@ -5,7 +5,7 @@ import RunSimulator
 import RunbookSource
 import Testing
 
-/// Scenarios whose world cannot be.
+/// Tests scenarios that describe an impossible cluster.
 @Suite struct ContradictionTests {
     private func messages(_ text: String) -> [String] {
         Rehearsing.read(SourceFile(path: "scenario.yaml", text: text)).diagnostics.map {

@@ -7,9 +7,9 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The order in which members start decides whether the last copy of the data survives.
+/// Tests that the start order of members determines whether the last copy of the data survives.
 @Suite struct DataLossTests {
-    /// Starts whatever is down, the empty members first: what a page that knows nothing of histories would say.
+    /// A naive runbook that starts every stopped member, the empty ones first, without comparing their data.
     static let naive = """
         runbook: naive
         title: Start every member that is down
@@ -66,17 +66,21 @@ import Testing
         _ = try result.entry(.world, "zk1 cannot follow zk3: its epoch 2 is above 1")
     }
 
-    /// Each order of the three members: the first two are wiped in turn, the third survives.
+    /// Every order of the three members.
+    ///
+    /// The first two are wiped in turn, and the third survives.
     static let orders = [
         ["zk1", "zk2", "zk3"], ["zk1", "zk3", "zk2"], ["zk2", "zk1", "zk3"],
         ["zk2", "zk3", "zk1"], ["zk3", "zk1", "zk2"], ["zk3", "zk2", "zk1"],
     ]
 
-    /// All six orders under each seed take a minute; by default the seeds take the orders in turn.
+    /// Whether to try all six orders for each random seed, which takes a minute.
+    ///
+    /// By default each tries one order.
     static let isLong = ProcessInfo.processInfo.environment["SELFHEAL_SIMULATION"] == "long"
 
-    // Goal: the shipped runbook never loses or forks data, whoever survives and however long everything takes.
-    // Method: wipe two of three members in every order, under 200 seeds; the survivor runs on, is killed too, or fails its first start.
+    // The shipped runbook never loses or forks data, for any survivor and any timing. The test wipes two of three
+    // members in every order, in 200 simulations. The survivor keeps running, is killed too, or fails its first start.
     @Test(arguments: 0..<6)
     func `the shipped runbook never harms data`(index: Int) throws {
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")

@@ -5,7 +5,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The runbooks for ordinary repairs and planned changes, rehearsed in the scenarios that we ship.
+/// Simulates the runbooks for routine repairs and planned changes in the shipped scenarios.
 @Suite struct EverydayRunbookTests {
     @Test func `an empty member of a serving ensemble is started and nothing is moved`() throws {
         let result = try Rehearsing.run(
@@ -37,7 +37,7 @@ import Testing
         #expect(result.outcome == .succeeded)
         #expect(result.harms == [])
         #expect(result.commands == (1...5).map { "zk\($0): restart zookeeper" })
-        // The members vote again only once: when the leader goes.
+        // There is only one new election, when the leader stops.
         let elections = result.timeline.filter { $0.kind == .world && $0.text.contains("is elected leader") }
         let last = try #require(
             result.timeline.last { $0.kind == .act && $0.target == "zk5" && $0.text == "restart zookeeper" }

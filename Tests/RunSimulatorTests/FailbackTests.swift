@@ -6,7 +6,8 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The failback runbook: nobody moves before everything is copied, and only one side takes writes at any time.
+/// Tests that the failback runbook moves no client before all data is copied, and that only one side accepts writes at
+/// a time.
 @Suite struct FailbackTests {
     private static let moving = [
         "control1: /opt/failover/fence us-west-2",
@@ -50,7 +51,7 @@ import Testing
         let result = try Self.rehearse(seed: seed)
         #expect(result.isWell && result.outcome == .succeeded, "\(result.text)")
         #expect(result.commands == Self.preparing + Self.moving)
-        // Each gate was granted before what it is about.
+        // Each gate was granted before the actions that it guards.
         let gates = result.timeline.filter { $0.kind == .gate && $0.text.hasPrefix("granted") }.map(\.step)
         #expect(gates == ["may_they_go", "may_we_begin", "may_producers_stop"])
     }
@@ -69,8 +70,8 @@ import Testing
         #expect(result.path.suffix(2) == ["both_may_write", "stop_unfenced"])
     }
 
-    // Goal: no change of the scenario lets the primary take writes while the secondary may, or before everything is copied.
-    // Method: the scenario of a failback that goes well, with one answer added that stops it.
+    // No variation of the scenario lets the primary accept writes while the secondary may, or before all data is
+    // copied. Each case adds one blocking answer to a successful failback.
     @Test(arguments: [
         ("{ ssh: can-reach, on: witness2, exit_status: 1 }", "not_ready"),
         ("{ ssh: can-reach, on: witness2, silent: true }", "not_ready"),

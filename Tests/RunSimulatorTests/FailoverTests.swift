@@ -6,9 +6,9 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The failover runbook, walked through its decision matrix: who is asked, and that nothing happens before somebody has agreed.
+/// Tests the failover runbook's decision matrix: which approvers are asked, and that nothing happens before approval.
 @Suite struct FailoverTests {
-    /// What the secondary needs until it has taken over, without its consumers.
+    /// The commands that the secondary needs to take over, excluding its consumers.
     private static let takeover = [
         "control1: /opt/failover/hold-automation",
         "control1: /opt/failover/lock take rehearsal",
@@ -73,8 +73,8 @@ import Testing
         #expect(try result.entry(.notice, "0 of 1 approvals when the time was up").step == "declined")
     }
 
-    // Goal: no change of the scenario makes the secondary primary beside a primary that may take writes.
-    // Method: the scenario of a failover that goes well, with one answer added that stops it.
+    // No variation of the scenario promotes the secondary while the primary may accept writes. Each case adds one
+    // blocking answer to a successful failover.
     @Test(arguments: [
         ("{ ssh: can-reach, on: witness2, silent: true, from: 1m }", "cannot_tell"),
         ("{ ssh: can-reach, on: witness2, exit_status: 2, from: 7m }", "cannot_tell"),
@@ -97,7 +97,7 @@ import Testing
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("/offsets ") })
     }
 
-    // Goal: nothing depends on how long probes and commands happen to take.
+    // The result does not depend on the durations of probes and commands.
     @Test(arguments: 2...20)
     func `a failover comes out the same by every seed`(seed: UInt64) throws {
         let result = try Rehearsing.run(
@@ -118,7 +118,7 @@ import Testing
         let granted = try result.entry(.gate, "granted by \(person)")
         #expect(asked.step == gate && granted.step == gate)
         #expect(asked.at.elapsed(since: isolated) > .minutes(5))
-        // Nobody else was asked, and nobody else's answer counted.
+        // No other approver was asked, and no other vote counted.
         #expect(result.timeline.filter { $0.kind == .gate && $0.text.contains("approves") }.count == 1)
         #expect(result.timeline.allSatisfy { $0.kind != .gate || $0.step == gate })
         let first = try #require(result.timeline.first { $0.kind == .act && $0.step != "hold_automation" })

@@ -5,7 +5,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// Runbooks under the daemon's guard rails, in virtual time.
+/// Tests runbooks under the daemon's guard rails, in virtual time.
 @Suite struct GuardRailTests {
     private static func runbook(_ head: String = "autonomy: automatic") -> String {
         """
@@ -63,7 +63,7 @@ import Testing
         #expect(try #require(silent.duration) == .minutes(10))
     }
 
-    // An alert that calls another one off, or does not, is rehearsed as the daemon would see it.
+    // Inhibiting alerts are simulated as the daemon would handle them.
     @Test(arguments: ["kafka1", "kafka2"])
     func `alerts start a runbook, unless others call them off`(other: String) throws {
         let plan = try Rehearsing.plan(
@@ -134,8 +134,8 @@ import Testing
         #expect(try result.entry(.notice, "is delayed").text.contains("panic threshold of 50 %"))
     }
 
-    // Goal: what keeps coming back is healed once alone, once if people agree, and then no more; in between it rests.
-    // Method: a broker that dies every twenty minutes, under a watch that goes on.
+    // A recurring failure is remediated once automatically, once with approval, and then no more, with a cooldown in
+    // between. A broker dies every twenty minutes under continuous monitoring.
     @Test func `the brake asks before the second heal and refuses the third`() throws {
         let faults = stride(from: 1, through: 45, by: 20).map { "{ at: \($0)m, kill: kafka1 }" }.joined(separator: ", ")
         let result = try Self.rehearse(

@@ -10,7 +10,7 @@ import Testing
 @Suite struct KafkaOutageTests {
     private static let fixtures = "Tests/Fixtures/KafkaOutages"
 
-    /// Simulates a runbook in one of the fixture scenarios: the faulty runbook of the fixtures, or today's.
+    /// Simulates a runbook in a fixture scenario, using either the fixture's faulty runbook or the current one.
     static func simulate(
         _ runbook: String,
         isShipped: Bool = false,

@@ -5,7 +5,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The runbooks for brokers and KRaft controllers: what they do in the scenarios that we ship, and where they refuse.
+/// Tests the runbooks for brokers and KRaft controllers in the shipped scenarios, including the cases that they refuse.
 @Suite struct KafkaRunbookTests {
     static func rehearse(
         _ runbook: String,
@@ -21,7 +21,7 @@ import Testing
         return try Rehearsing.run(Rehearsing.plan(runbook), in: Rehearsing.scenario(text: text), seed: seed)
     }
 
-    // MARK: The roll
+    // MARK: Rolling restart
 
     private static func roll(_ changes: [(String, String)] = [], seed: UInt64 = 1) throws -> SimulationResult {
         try self.rehearse("rolling_restart_kafka", "roll_brokers", changing: changes, seed: seed)
@@ -34,7 +34,7 @@ import Testing
         let result = try Self.roll(seed: seed)
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == [2, 3, 4, 1].map { "kafka\($0): restart kafka" })
-        // From one restart to the next the broker before has caught up.
+        // Each broker has caught up before the next one is restarted.
         let acts = result.timeline.filter { $0.kind == .act && $0.text == "restart kafka" }
         let whole = result.timeline.filter { $0.text.contains("has caught up: 0 partitions under-replicated") }
         #expect(whole.count == 4)
@@ -91,7 +91,7 @@ import Testing
         #expect(result.path.contains("roll[0]/clients_are_served"))
     }
 
-    // MARK: Partitions without all of their replicas
+    // MARK: Under-replicated partitions
 
     @Test func `the broker that is down is started, not the ones that complain`() throws {
         let result = try Self.rehearse("under_replicated_partitions", "broker_missed")

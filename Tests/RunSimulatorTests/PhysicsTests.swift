@@ -7,7 +7,8 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// What the pretend world must do as the real one does, or a rehearsal would flatter a runbook.
+/// Tests that the simulated cluster behaves like a real one, so that a simulation does not make a runbook look better
+/// than it is.
 @Suite struct PhysicsTests {
     private static func rehearse(_ step: String, _ world: String) throws -> SimulationResult {
         let plan = try Rehearsing.plan(

@@ -31,7 +31,7 @@ import Testing
         return try #require(Simulation.run(plan, in: Rehearsing.scenario(text: text), seed: 1).result)
     }
 
-    /// The text of a message that is sent after the steps.
+    /// Returns the value of an expression, read from a message that is sent after the steps.
     private static func value(of expression: String, after steps: [String], _ scenario: String) throws -> String {
         let tell = "id: tell, notify: { channels: [oncall], message: \"=${{ \(expression) }}\" }"
         let text = try self.simulate(steps + [tell], scenario).entry(.notice, "=").text

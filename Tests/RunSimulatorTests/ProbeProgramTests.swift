@@ -6,14 +6,14 @@ import RunPlan
 import RunVocabulary
 import Testing
 
-// Goal: the shell texts by which shipped runbooks look at hosts tell what their comments say they tell.
-// Method: each is taken out of the compiled plan and run beside programs that print what Kafka's own would.
+// The shell probes of the shipped runbooks report what their comments claim. Each is extracted from the compiled plan
+// and run against stubs that print what Kafka's tools would.
 @Suite struct ProbeProgramTests {
     struct Case: Sendable, CustomTestStringConvertible {
         var runbook: String
         var program: String
         var arguments: [String]
-        /// What Kafka's program prints, whichever it is.
+        /// The output of the stubbed Kafka tool.
         var prints = ""
         var status: Int32
         var says: String
@@ -229,13 +229,13 @@ import Testing
         process.standardError = FileHandle.nullDevice
         process.standardInput = FileHandle.nullDevice
         try process.run()
-        // To the end first: a full pipe would keep it from ending.
+        // Read to the end first, because a full pipe would block the process.
         let text = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
         process.waitUntilExit()
         return (process.terminationStatus, text)
     }
 
-    /// The text behind `sh -c` of the probe that calls it so.
+    /// Returns the `sh -c` script of the probe with this program name.
     private static func text(of program: String, in runbook: String) throws -> String {
         let plan = try Rehearsing.plan(runbook)
         let commands = plan.states.compactMap { _, state -> [Template]? in
@@ -265,7 +265,7 @@ import Testing
 }
 
 extension ProbeProgramTests.Case {
-    /// A look through one of Kafka's programs.
+    /// Returns a case for a probe that uses one of Kafka's tools.
     fileprivate static func looks(
         _ runbook: String,
         _ program: String,

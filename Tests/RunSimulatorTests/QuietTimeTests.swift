@@ -6,7 +6,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// Time in which the monitors see nothing new may be passed over, and nobody can tell.
+/// Tests that skipping idle probe rounds does not change the result.
 @Suite struct QuietTimeTests {
     private static let runbook = """
         runbook: heal
@@ -27,7 +27,7 @@ import Testing
             verify: { tcp: { port: broker }, expect: result.open, every: 5s }
         """
 
-    /// The result with every probe driven and with quiet time passed over, as bytes.
+    /// Returns the encoded results with every probe simulated and with idle rounds skipped.
     private static func bothWays(
         _ runbook: String,
         _ scenario: String,
@@ -43,8 +43,8 @@ import Testing
         return (text(false), text(true))
     }
 
-    // Goal: whatever happens after hours of quiet happens at the same moment in the same way.
-    // Method: worlds whose faults come late, between rounds and upon them, with health that needs several looks; many seeds.
+    // Events after hours of idle time happen at the same time and in the same way. The scenarios have late faults, both
+    // between and exactly on probe rounds, with health that needs several probes, and each is simulated many times.
     @Test(arguments: [
         "timeline: [{ at: 30m, kill: kafka1 }]",
         "timeline: [{ at: 1800001ms, kill: kafka1 }, { at: 50m, kill: zk2 }]",
@@ -94,8 +94,8 @@ import Testing
         #expect(count > 30)
     }
 
-    // Goal: passing over is really done.
-    // Method: a month of six nodes looked at every ten seconds is more events than a rehearsal may have when each is driven.
+    // Idle rounds are really skipped. Probing six nodes every ten seconds for a month would otherwise exceed the
+    // simulation's event limit.
     @Test func `a quiet month is passed over`() throws {
         let scenario = """
             scenario: month

@@ -7,7 +7,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// Branches, undos and requests in a rehearsal.
+/// Tests branches, undos and requests in a simulation.
 @Suite struct RegionRehearsalTests {
     private static func scenario(_ rest: String = "") throws -> Scenario {
         try Rehearsing.scenario(

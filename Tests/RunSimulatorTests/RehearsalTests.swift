@@ -184,7 +184,7 @@ import Testing
         #expect(result?.ending == .unfinished(waitsFor: ["step sit"]))
         #expect(try #require(result).endedAt < Instant(milliseconds: 3_600_000))
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(615)])
-        // One look a second is no trouble, for as long.
+        // One probe per second for the same duration is within the limit.
         let calmer = try Rehearsing.plan(text: Self.runbook(steps.replacing("1ms", with: "1s")))
         #expect(Simulation.run(calmer, in: scenario, seed: 1).result?.outcome == .failed)
     }
@@ -240,8 +240,8 @@ import Testing
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(613)])
     }
 
-    // Goal: our own act makes what was seen before it old, however fast it was.
-    // Method: stop two brokers in turn, each only while all others serve; the second stop comes within `fresh` of the first look.
+    // The run's own action invalidates earlier facts, however fast it was. Two brokers are stopped in turn, each only
+    // while all others serve, and the second stop comes within `fresh` of the first probe.
     @Test func `a guard looks again after an act of the run`() throws {
         let steps = """
             - id: stop

@@ -10,7 +10,7 @@ import RunbookSource
 import RunbookYAML
 import Testing
 
-/// Plans and scenarios for tests, from the repository or from text.
+/// Loads plans and scenarios for tests, from the repository or from text.
 enum Rehearsing {
     static let repository = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
         .standardizedFileURL
@@ -19,7 +19,9 @@ enum Rehearsing {
         try self.plan(text: self.text("runbooks/\(name).yaml"), path: "runbooks/\(name).yaml")
     }
 
-    /// The plan of a runbook that must be without a mistake; what an expert would warn of is tested elsewhere.
+    /// Returns the plan of a runbook that must have no errors.
+    ///
+    /// Lint warnings are tested elsewhere.
     static func plan(text: String, path: String = "runbook.yaml") throws -> Plan {
         let checked = CheckedRunbook(path: path, text: text)
         let complaints = DiagnosticRenderer(files: [checked.file]).render(checked.diagnostics)
@@ -47,7 +49,7 @@ enum Rehearsing {
         return (scenario, document.diagnostics + diagnostics)
     }
 
-    /// A rehearsal that nothing keeps from its end.
+    /// Runs a simulation that must complete.
     static func run(_ plan: Plan, in scenario: Scenario, seed: UInt64 = 1) throws -> SimulationResult {
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: seed)
         #expect(diagnostics.isEmpty, "\(diagnostics.map(\.message))")
@@ -60,20 +62,20 @@ enum Rehearsing {
 }
 
 extension SimulationResult {
-    /// The first entry of a kind whose text contains `part`.
+    /// Returns the first entry of a kind whose text contains `part`.
     func entry(_ kind: TimelineEntry.Kind, _ part: String) throws -> TimelineEntry {
         let complaint = Comment(rawValue: "no \(kind) says '\(part)' in\n\(self.text)")
         return try #require(self.timeline.first { $0.kind == kind && $0.text.contains(part) }, complaint)
     }
 
-    /// When a step was first entered or said something.
+    /// Returns the time of a step's first timeline entry.
     func moment(of step: StepKey) throws -> Milliseconds {
         let complaint = Comment(rawValue: "no entry of \(step) in\n\(self.text)")
         let entry = try #require(self.timeline.first { $0.step == step }, complaint)
         return entry.at.elapsed(since: Instant(milliseconds: 0))
     }
 
-    /// The commands in the order in which they were sent: `zk2: start zookeeper`.
+    /// The commands in the order they were sent, formatted as `zk2: start zookeeper`.
     var commands: [String] {
         self.timeline.filter { $0.kind == .act && self.isSending($0) }.map { entry in
             "\(entry.target?.text ?? "engine"): \(entry.text)"
@@ -86,7 +88,7 @@ extension SimulationResult {
 }
 
 extension Milliseconds {
-    /// Whether it is that many seconds, up to one more: probes and commands take their time.
+    /// Returns whether the duration is `seconds` or up to one second more, to allow for probes and commands.
     func isAbout(seconds: Int64) -> Bool {
         (.seconds(seconds) ... .seconds(seconds + 1)).contains(self)
     }

@@ -10,7 +10,7 @@ import TestSupport
 import Testing
 
 @Suite struct ScenarioReaderTests {
-    /// Uses every key of the format.
+    /// A scenario that uses every key of the format.
     static let everything = """
         scenario: everything
         title: Every key
@@ -227,8 +227,8 @@ import Testing
         #expect(diagnostics[2].help == "did you mean 'answer'?")
     }
 
-    // Goal: editors complete what the reader knows, no more and no less.
-    // Method: collect the property names of the schema, and the keys of the scenario that uses every one of them.
+    // Editors complete exactly the keys that the reader accepts. The test compares the schema's property names with the
+    // keys of a scenario that uses all of them.
     private static let kafkaKeys = """
         scenario: kafka
         cluster: { min_insync_replicas: 2, controllers: 2, brokers: { kafka1: { controller: true } } }
@@ -251,8 +251,7 @@ import Testing
         #expect(scenario.scripts.map(\.effect) == [.freesDisk] && scenario.guardRails.freezeAt == .minutes(5))
     }
 
-    // Goal: a page shows the mistake that it explains, and its fix is one.
-    // Method: read the first example of every page about scenarios, then the one behind the fix.
+    // Each scenario diagnostic page has an example that causes its diagnostic, and a fix that causes none.
     @Test(arguments: Array(600...618) + [630, 700, 701, 702])
     func `every page's example gives its diagnostic, and its fix gives none`(number: Int) throws {
         let code = Diagnostic.Code(UInt16(number))
@@ -266,7 +265,7 @@ import Testing
         func codes(_ text: String) -> [Diagnostic.Code] {
             Rehearsing.read(SourceFile(path: "p", text: text)).diagnostics.map(\.code)
         }
-        // From here on it takes a runbook to go wrong.
+        // These diagnostics also need a runbook.
         let isShownAlone = ![610, 611, 612, 613, 615, 616, 618, 630].contains(number)
         #expect(codes(try #require(examples.first)) == (isShownAlone ? [code] : []))
         for fix in examples.dropFirst() {

@@ -6,7 +6,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// Selections whose nodes a parameter names, and properties about several steps.
+/// Tests selections whose nodes come from a parameter, and properties about several steps.
 @Suite struct SelectionTests {
     private static let runbook = """
         runbook: start_some

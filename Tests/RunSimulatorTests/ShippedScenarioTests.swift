@@ -5,7 +5,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The runbooks that we ship, rehearsed in the scenarios that we ship.
+/// Simulates the shipped runbooks in the shipped scenarios.
 @Suite struct ShippedScenarioTests {
     @Test func `a cascade is recovered on the expected timeline`() throws {
         let result = try Rehearsing.run(
@@ -57,7 +57,7 @@ import Testing
         #expect(result.outcome == .succeeded)
         #expect(result.harms == [])
         #expect(try result.entry(.gate, "ada approves (1 of 2)").at < result.entry(.gate, "bo approves (2 of 2)").at)
-        // The developer was not asked, and nobody acted before the second approval.
+        // The developer was not asked, and no action ran before the second approval.
         #expect(!result.timeline.contains { $0.text.hasPrefix("cy ") })
         let granted = try result.entry(.gate, "granted by ada and bo").at
         #expect(result.timeline.first { $0.kind == .act }.map { $0.at >= granted } ?? false)
@@ -91,7 +91,7 @@ import Testing
         #expect(result.outcome == .escalated)
         #expect(result.commands == [])
         #expect(result.path == ["look", "route", "cannot_tell", "stop_here"])
-        // The look takes its whole time, because nobody answers.
+        // The probe runs into its timeout, because no node answers.
         #expect(try #require(result.duration).isAbout(seconds: 10))
     }
 }

@@ -8,7 +8,7 @@ import RunSimulator
 import RunVocabulary
 import Testing
 
-/// The physics, by what probes see.
+/// Tests the behaviour of the simulated cluster, as observed by probes.
 @Suite struct SimulatedWorldTests {
     static func world(_ cluster: String, seed: UInt64 = 1) throws -> SimulatedCluster {
         let text = "scenario: physics\ncluster: \(cluster)"

@@ -74,8 +74,8 @@ import Testing
         #expect(try report() == report())
     }
 
-    // Goal: the figures are the same whatever number of cores counted them.
-    // Method: the same seeds in parts of every size, added up in another order.
+    // The statistics do not depend on the number of cores. The test splits the same simulations into parts of every
+    // size and merges them in a different order.
     @Test func `parts that are added up are the whole, in whatever order they come`() throws {
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         let scenario = try Rehearsing.scenario("quorum_down")

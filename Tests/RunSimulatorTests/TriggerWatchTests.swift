@@ -105,8 +105,8 @@ import Testing
         #expect(reason.contains("the last probe result is 1m30s old"))
     }
 
-    // Goal: what is kept from one look to the next is never another thing than what is seen.
-    // Method: random looks at single nodes; after each, a new watch that sees the same all at once must find the same.
+    // Cached state always matches the observations. After each random probe of a single node, a new evaluator that gets
+    // all observations at once must reach the same result.
     @Test(arguments: [
         Self.mostAreDown, "brokers.exists(b, b.problem.contains('odd'))",
         "size(brokers.filter(b, b.serving)) < quorum(brokers)",
@@ -146,7 +146,9 @@ import Testing
         return facts
     }
 
-    /// A condition that holds on fires once, and what nobody can tell is so for a reason.
+    /// Classifies a finding.
+    ///
+    /// A condition that keeps holding fires once, and an unknown condition has a reason.
     private static func kind(_ finding: TriggerEvaluator.Finding) -> String {
         switch finding {
         case .fired, .spent: "holds"
@@ -157,7 +159,7 @@ import Testing
 }
 
 extension TriggerEvaluator {
-    /// Takes in what was seen of some nodes, with what is thought of them among the facts.
+    /// Records the reports of some nodes, with their health included in the facts.
     fileprivate mutating func observe(_ reports: [ProbeReport], at moment: Instant) -> Finding {
         for report in reports {
             if let node = report.target {

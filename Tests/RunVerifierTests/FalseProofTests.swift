@@ -8,7 +8,7 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-/// Runbooks that a rehearsal shows to be wrong, and that a proof could easily pass.
+/// Tests runbooks that a simulation shows to be wrong, and that a proof could easily accept.
 @Suite struct FalseProofTests {
     private static let gate = "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }"
     private static let promote = "id: promote, \(act("[brokers[0]]", "promotes"))"
@@ -54,7 +54,7 @@ import Testing
         #expect(try Self.report("id: first, \(first)", gate, Self.promote).violated.contains(Self.approved))
     }
 
-    // Goal: a value is tried however the comparison with it is written, also where it is one side of an `||` alone.
+    // A compared value is tried however the comparison is written, even as one side of an `||`.
     @Test(arguments: [
         ("ssh: { command: [a] }", "7 == r.exit_status"),
         ("ssh: { command: [a] }", "r.exit_status == 255"),

@@ -7,11 +7,13 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-// Goal: the mistake that a property of a shipped runbook is there for breaks it; some safeguard that is left out is missed in each of them;
-// every trace is short and real.
-// Method: make every mistake of `MutantGenerator` in the runbooks named here. Where the runbook makes up for a mistake, that is said below.
+// Each property of a shipped runbook catches the mistake that it guards against, each runbook has a safeguard whose
+// removal is detected, and every counterexample is short and reproducible. The test applies every mutation of
+// `MutantGenerator` to the runbooks named here. Cases where a runbook compensates for a mutation are listed below.
 @Suite struct GeneratedMutantTests {
-    /// All of them take minutes; `make torture` tries them all, and every run of the tests these few.
+    /// The runbooks to mutate.
+    ///
+    /// All of them take minutes, so only `make torture` tries them all.
     static let runbooks =
         !Prover.isExhaustive
         ? ["cascade_failure", "rolling_restart_zookeeper", "zookeeper_member_lost"]
@@ -22,29 +24,32 @@ import Testing
             "zookeeper_quorum_loss",
         ]
 
-    /// A property that holds although the step that comes first is passed over: without it, the act is not come to.
+    /// A property that still holds when its first step is skipped, because the action is then unreachable.
     struct Spared: Sendable {
         var property: String
-        /// What breaks in its stead, if anything does.
+        /// The property that fails instead, if any.
         var instead: String?
     }
 
     private static let success = "the run can end as succeeded"
 
-    /// By runbook.
+    /// The spared properties of each runbook.
     ///
-    /// A property of this list that breaks all the same is a mistake in the list.
+    /// If a listed property fails anyway, the list is wrong.
     static let spared: [String: [Spared]] = [
-        // 'still_falling' goes on by what the second look saw. Having seen nothing it starts nothing, so a cascade is not healed.
+        // 'still_falling' depends on the second probe. Without results it starts nothing, so the cascade is not
+        // recovered.
         "cascade_failure": [Spared(property: "'look_again' before 'start_broker'", instead: success)],
-        // 'is_it_whole' wants one leader among the results, and 'roll' goes through them: of none, no member is restarted.
+        // 'is_it_whole' needs one leader among the results, and 'roll' iterates over them. Without results, no member
+        // is restarted.
         "rolling_restart_zookeeper": [Spared(property: "'look' before 'restart_member'", instead: success)],
         // 'down_or_not' cannot be decided without the probe, so the run escalates and neither starts nor restarts a broker.
         "broker_disk_full": [
             Spared(property: "'has_it_room' before 'start_broker'", instead: success),
             Spared(property: "'has_it_room' before 'restart_broker'", instead: success),
         ],
-        // 'which_are_missed' says who is down. Without it no broker is, so none is started and nothing is healed.
+        // 'which_are_missed' finds the brokers that are down. Without it none is found, so none is started and nothing
+        // recovers.
         "under_replicated_partitions": [
             Spared(property: "'which_are_missed' before 'restart_broker'", instead: success),
             // 'is_it_the_same' cannot be decided without the second probe, so the run escalates and restarts nothing.
@@ -52,16 +57,18 @@ import Testing
         ],
     ]
 
-    /// By property: parameters without which the act is not come to in the runbook as it is shipped, either.
+    /// The parameters that each property needs for its action to be reachable in the unmodified runbook.
     static let parameters: [String: [String: Fact]] = [
-        // No topic is named unless somebody names one.
+        // No topic is selected by default.
         "'may_records_go' before 'let_records_go'": ["topic": .string("orders")]
     ]
 
-    /// The properties whose step is reached only after a fault: a broker serves and lags only if somebody else has started it.
+    /// The properties whose step is reached only after a fault.
+    ///
+    /// A broker serves and lags only if something else has started it.
     static let needingFault = ["'may_i_restart' before 'restart_broker'", "'complaints_again' before 'restart_broker'"]
 
-    /// What a property says so plainly that nothing else in the runbook makes up for it, but for what is `spared`.
+    /// Checks that each property fails for the mutation that it guards against, except for those in `spared`.
     @Test(arguments: runbooks)
     func `the mistake that a property is there for breaks it`(runbook: String) throws {
         let generator = try MutantGenerator(runbook, Prover.plan(Prover.shipped(runbook)))

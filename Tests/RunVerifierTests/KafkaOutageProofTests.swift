@@ -26,7 +26,7 @@ import Testing
         return prover
     }
 
-    /// The text of a faulty runbook of the fixtures.
+    /// Returns the text of a faulty runbook from the fixtures.
     private static func faulty(_ name: String) throws -> String {
         try Prover.shipped("../Tests/Fixtures/KafkaOutages/runbooks/\(name)")
     }
@@ -97,7 +97,7 @@ import Testing
     }
 }
 
-/// Today's runbooks pass the proofs that the faulty ones fail.
+/// Tests that the current runbooks pass the proofs that the faulty ones fail.
 @Suite struct KafkaRecoveryProofTests {
     private static func expectProved(_ runbook: String, by prover: Prover) throws {
         let report = try prover.report(on: Prover.shipped(runbook))

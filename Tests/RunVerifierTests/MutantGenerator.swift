@@ -6,16 +6,17 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-/// Plans with one mistake, each made from what a property or a safeguard of the runbook is about.
+/// Generates plans with one mutation each, derived from the runbook's properties and safeguards.
 ///
-/// The mistakes are those of an author: a guard left out, a step passed over, a notice sent to nobody, a retry without an end, a gate after the
-/// act. They are made in the plan, so that no change of a runbook's wording keeps one from being made.
+/// The mutations imitate authoring mistakes: a missing guard, a skipped step, a notification without a channel, an
+/// unbounded retry, or a gate after the action. They are applied to the plan, so they do not depend on the runbook's
+/// wording.
 struct MutantGenerator {
     struct Mutant: Sendable, CustomTestStringConvertible {
         var runbook: String
         var name: String
         var plan: Plan
-        /// The property that must not hold any more, if there is one that must not.
+        /// The property that the mutation must violate, if any.
         var breaks: String?
 
         var testDescription: String { "\(self.runbook): \(self.name)" }
@@ -42,9 +43,9 @@ struct MutantGenerator {
         self.fromProperties + self.fromSafeguards
     }
 
-    // MARK: Mistakes that a property is about
+    // MARK: Mutations derived from properties
 
-    /// For each property the mistake that it is there for.
+    /// For each property, the mutation that it guards against.
     private var fromProperties: [Mutant] {
         self.plan.properties.compactMap { property -> Mutant? in
             switch property {
@@ -82,7 +83,7 @@ struct MutantGenerator {
                 return self.mutant("'\(step)' is passed over", breaks: property) { plan in
                     plan.change(step) { $0.when = self.never }
                 }
-            // A run ends 'succeeded' or 'failed' without a step that says so.
+            // A run can end as 'succeeded' or 'failed' without a finish step.
             case .possible(.succeeded), .possible(.failed), .possible(.cancelled): return nil
             case .possible(let outcome):
                 return self.mutant("it never ends \(outcome.rawValue)", breaks: property) { plan in
@@ -93,9 +94,11 @@ struct MutantGenerator {
         }
     }
 
-    // MARK: Mistakes that may break something
+    // MARK: Mutations derived from safeguards
 
-    /// A safeguard of each step left out, one at a time; whether something breaks is the verifier's to say.
+    /// Mutants that each omit one safeguard of one step.
+    ///
+    /// The verifier decides whether a property fails.
     private var fromSafeguards: [Mutant] {
         var all: [Mutant] = []
         for (id, state) in self.plan.states {
@@ -160,7 +163,9 @@ extension Plan {
         }
     }
 
-    /// Makes every end of that kind another one; a run that comes to the end of its list is `escalated` instead of `succeeded`.
+    /// Replaces every end with this outcome by another.
+    ///
+    /// A run that reaches the end of its list becomes `escalated` instead of `succeeded`.
     fileprivate mutating func deny(_ outcome: RunOutcome) {
         let other: RunOutcome = outcome == .escalated ? .failed : .escalated
         self.changeAll { state in
@@ -170,7 +175,7 @@ extension Plan {
         }
     }
 
-    /// The step behind it in its list, when the one leads to the other and both go on alike.
+    /// Returns the next step in the list, if this step leads to it and both have the same other routes.
     fileprivate func neighbour(of id: StateID) -> StateID? {
         let states = self.regions[id.region.index].states
         let next = StateID(region: id.region, index: id.index + 1)
@@ -182,7 +187,7 @@ extension Plan {
         return next
     }
 
-    /// Exchanges what two states do, and leaves where they lead.
+    /// Swaps the actions of two states, and keeps their routes.
     fileprivate mutating func swap(_ one: StateID, _ other: StateID) {
         let (first, second) = (self[one], self[other])
         self[one] = second

@@ -5,8 +5,8 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-// Goal: the shipped runbooks prove their properties, and a runbook with a planted mistake does not.
-// Method: change the text of a shipped runbook as a tired author would, and name the property that must break.
+// The shipped runbooks satisfy their properties, and a runbook with a planted mistake does not. Each case edits a
+// shipped runbook as a tired author might, and names the property that must fail.
 @Suite struct MutantTests {
     struct Mutant: Sendable, CustomTestStringConvertible {
         var name: String
@@ -193,12 +193,15 @@ import Testing
     @Test(arguments: [zookeeper, cascade, failover, roll, controllers, missed, disk, failback])
     func `no alarm on the originals`(runbook: String) throws {
         let report = try Self.prover(runbook).report(on: Prover.shipped(runbook))
-        // Without bad luck some ways out cannot be come to; that is said by `verify` with its usual assumptions.
+        // Some failure handlers are unreachable without faults. `verify` checks reachability with its default
+        // assumptions.
         #expect(report.violated.filter { $0 != "every step can be reached" } == [])
         #expect(report.exploration.isComplete)
     }
 
-    /// The clusters for the largest proofs; `make torture` proves them with the default sizes.
+    /// The cluster sizes for the largest proofs.
+    ///
+    /// `make torture` uses the default sizes.
     private static let smallClusters: [String: [String: Int]] = [
         roll: ["ensemble": 1, "controllers": 1], missed: ["ensemble": 1, "controllers": 1],
         disk: ["ensemble": 1, "controllers": 1, "brokers": 2],
@@ -218,7 +221,8 @@ import Testing
         #expect(report.isProved, "violated: \(report.violated), not checked: \(report.notChecked)")
     }
 
-    // With as many brokers as replicas, one that comes back leaves every partition under-replicated: that must not look like no progress.
+    // With as many brokers as replicas, every partition is still under-replicated after one broker returns. That must
+    // still count as progress.
     @Test func `a cascade of three brokers can be recovered`() throws {
         let report = try Prover(begin: ["brokers": [.up, .down]]).report(on: Prover.shipped(Self.cascade))
         #expect(!report.violated.contains("the run can end as succeeded"))

@@ -7,8 +7,8 @@ import RunVocabulary
 import Synchronization
 import Testing
 
-// Goal: each property is found broken where it is, and holds where it does.
-// Method: small runbooks in pairs that differ by one guard.
+// Each property is reported as violated exactly when it is. The tests use pairs of small runbooks that differ by one
+// guard.
 @Suite struct PropertyTests {
     private static let start = """
           - id: start_all
@@ -108,7 +108,7 @@ import Testing
         #expect(silent.violated == ["a run that fails or escalates sends a notification"])
     }
 
-    // The checker refuses such a text; plans that were kept are older than that.
+    // The checker rejects such a runbook, but stored plans may predate that rule.
     @Test func `a message without a channel tells nobody`() throws {
         var plan = try Prover.plan(
             """
@@ -189,8 +189,8 @@ import Testing
         #expect(!report.violated.contains("no command in doubt is repeated without a check"), "\(report.violated)")
     }
 
-    // Goal: a person's word ends a doubt, though the host says only later that it cannot tell.
-    // Method: the command is in doubt, the engine that is back asks the host again, and a person is faster.
+    // An operator's settlement resolves a doubt, even if the host later reports an unknown outcome. The command is in
+    // doubt, the restarted engine queries the host again, and the operator answers first.
     @Test func `what somebody has settled may be done again`() throws {
         let steps = """
               - id: start_one
@@ -206,15 +206,15 @@ import Testing
         let wide = Self.start.replacing("size: 1", with: "size: 2")
         let report = try Prover(begin: ["ensemble": [.down]]).report(on: Prover.runbook(wide, properties: property))
         #expect(report.violated.contains("never together: start_all, start_all"))
-        // An act that was decided when the engine died, and not sent, is decided again: that is one act.
+        // An action that was decided but not sent before a crash is decided again, and counts as one action.
         let narrow = try Prover(crashes: 1, begin: ["ensemble": [.down]]).report(
             on: Prover.runbook(Self.start, properties: property)
         )
         #expect(!narrow.violated.contains("never together: start_all, start_all"))
     }
 
-    // Goal: the end of one act is not the end of another of its step.
-    // Method: a command is sent beside two stops once a look has shown that one of them is done; the other may still be at it.
+    // The end of one action does not end another action of the same step. A command is sent alongside two stops once a
+    // probe shows that one has completed, while the other may still be running.
     @Test func `an act is under way until it ends itself`() throws {
         let steps = """
               - id: both
@@ -238,8 +238,8 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    // Goal: who leads is told apart where a property alone asks for it.
-    // Method: all members are well, and no step reads which of them leads.
+    // The leader is distinguished even if only a property reads it. All members are healthy, and no step reads which
+    // one leads.
     @Test func `what only a property reads is seen, too`() throws {
         let steps = """
               - id: restart

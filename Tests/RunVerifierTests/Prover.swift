@@ -8,7 +8,7 @@ import RunVocabulary
 import RunbookCompiler
 import RunbookSource
 
-/// A runbook's text, and what the verifier says of it.
+/// Runs the verifier on a runbook's text.
 struct Prover {
     struct Faulty: Error, CustomStringConvertible {
         let description: String
@@ -18,7 +18,9 @@ struct Prover {
     static let isExhaustive = ProcessInfo.processInfo.environment["SELFHEAL_TORTURE"] != nil
 
     var nodes: [String: Int] = [:]
-    /// What is said of parameters; the others have their defaults.
+    /// The parameter values.
+    ///
+    /// Other parameters have their defaults.
     var parameters: [String: Fact] = [:]
     var assumptions: Assumptions
     /// The nodes of a configuration, instead of simulated ones.
@@ -80,7 +82,7 @@ struct Prover {
         var assumptions = self.assumptions
         assumptions.isConfigured = real != nil
         assumptions.givenValues.formUnion(self.parameters.keys.map { "parameters.\($0)" })
-        // Without them there is nothing to prove of some acts; the rest is for each test to say.
+        // Some actions cannot be verified without the assumed outputs. Each test sets the other assumptions.
         assumptions.prints += plan.assumptions?.prints ?? []
         return try Verification(plan, parameters: parameters, inventory: inventory, assumptions: assumptions)
     }
@@ -95,7 +97,7 @@ struct Prover {
         return VerificationReport(verification, verification.explore())
     }
 
-    /// A runbook over one ensemble, of which nothing is said but its steps.
+    /// Returns a minimal runbook over one ensemble with these steps.
     static func runbook(_ steps: String, properties: String = "", head: String = "") -> String {
         """
         runbook: sample
@@ -133,7 +135,7 @@ extension VerificationReport {
         return nil
     }
 
-    /// Every trace was carried out again by a fresh machine, and in the simulator, and came to the same finding.
+    /// Whether every counterexample gave the same finding when replayed by a fresh machine and in the simulator.
     var areTracesReal: Bool {
         self.items.allSatisfy { item in
             guard case .violated(_, let trace?) = item.verdict else {

@@ -6,7 +6,7 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-/// What the search leaves out makes no difference to what it says.
+/// Tests that state-space reduction does not change any verdict.
 @Suite struct ReductionTests {
     private struct Verdicts: Equatable {
         var violated: [String]
@@ -36,8 +36,8 @@ import Testing
         #expect(few <= many, "\(name)")
     }
 
-    // Goal: no violation is lost, no outcome and no step.
-    // Method: shipped runbooks, and the same with their guards taken out, in small worlds, with everything tried and with what makes no difference left out.
+    // Reduction loses no violation, outcome or step. The test verifies shipped runbooks, with and without their guards,
+    // on small clusters, with and without reduction.
     @Test(arguments: ["zookeeper_quorum_loss", "rolling_restart_kafka", "cascade_failure", "restart_service"])
     func `verdicts on shipped runbooks are the same without it`(name: String) throws {
         let plan = try Prover.plan(Prover.shipped(name))
@@ -55,8 +55,9 @@ import Testing
         }
     }
 
-    // Goal: a broker that starts needs the members at exactly that moment, so their faults must be tried there.
-    // Method: a runbook that stops and starts a broker, whose start fails if the quorum goes while it starts; with and without a guard.
+    // A starting broker needs the ensemble at that exact moment, so member faults must be tried there. The runbook
+    // stops and starts a broker, whose start fails if the quorum is lost meanwhile. It is tested with and without a
+    // guard.
     @Test(arguments: ["", "\n    require: size(ensemble.filter(n, n.serving)) >= quorum(ensemble)"])
     func `members are tried against brokers that start`(guardrail: String) throws {
         let text = """
@@ -94,8 +95,8 @@ import Testing
         }
     }
 
-    // Goal: a fault that no step reads yet is also tried before a change that a step does read.
-    // Method: the wipe of kafka1 loses data only if kafka2 has left the ISR, so kafka2 must fail before the probed or stopped node.
+    // A fault that no step reads yet is also tried before a change that a step does read. Wiping kafka1 loses data only
+    // if kafka2 has left the ISR, so kafka2 must fail before the probed or stopped node.
     @Test(arguments: [
         (2, "probe: { targets: '[brokers[0]]', tcp: { port: broker } }", "!steps.first.results[0].open"),
         (2, "probe: { targets: '[brokers[0]]', http: { port: broker } }", "!steps.first.results[0].answered"),
@@ -114,8 +115,8 @@ import Testing
         try Self.compare(prover, Prover.plan(text), first)
     }
 
-    // Goal: what can be proved of the shipped runbooks with so much bad luck stays small enough to be proved.
-    // Method: a search may go a fifth further than it must, and ask the machine a fifth more often.
+    // The state spaces of the shipped runbooks stay small enough to verify with this fault budget. The numbers of
+    // states and of machine calls may exceed the baseline by a fifth.
     @Test(arguments: [
         ("consumer_lag", 2, 1_800, 1_500), ("restart_service", 2, 138_000, 1_300),
         ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),

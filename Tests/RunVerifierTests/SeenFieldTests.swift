@@ -6,8 +6,8 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-// Goal: what a real probe tells is not unknown in a proof, where an act behind it would never be judged.
-// Method: an act without approval that is decided only when the field has a certain value, for most of which a node must die.
+// A field that a real probe reports is not unknown in a proof, or an action that depends on it would never be checked.
+// Each case has an unapproved action that runs only for a certain field value, most of which require a node to die.
 @Suite struct SeenFieldTests {
     private static func runbook(_ probe: String, _ condition: String) -> String {
         let steps = """

@@ -7,7 +7,7 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-/// One search on several cores says what it says on one.
+/// Tests that a search gives the same result on several cores as on one.
 @Suite struct SharedSearchTests {
     private struct Found: Equatable {
         var counts: [Int]
@@ -27,9 +27,8 @@ import Testing
         )
     }
 
-    // Goal: counts, verdicts and traces do not depend on who is faster.
-    // Method: a runbook whose guards are taken out, so that there is something to find, searched by one thread in order, in the reverse
-    // order, and by two threads.
+    // Counts, verdicts and counterexamples do not depend on thread timing. A runbook without its guards is searched by
+    // one thread in order, in reverse order, and by two threads.
     @Test(arguments: ["rolling_restart_zookeeper", "restart_service"])
     func `counts, verdicts and ways are the same whoever helps`(name: String) throws {
         var plan = try Prover.plan(Prover.shipped(name))

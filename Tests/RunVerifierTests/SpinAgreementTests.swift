@@ -5,15 +5,17 @@ import RunVerifier
 import RunVocabulary
 import Testing
 
-// Goal: on runbooks small enough to model by hand, the search visits as many states as another model checker, and judges as it does.
-// Method: ten small runbooks beside models that were written by hand from the description of the language; the numbers of states are equal, and
-// both find a violation or neither does. Nothing is left out (`isReduced: false`), so that a state is a valuation of the model's variables.
+// On runbooks small enough to model by hand, the search visits as many states as another model checker and reaches the
+// same verdict. Ten small runbooks are compared with models written by hand from the language description. Reduction is
+// off (`isReduced: false`), so that a state is a valuation of the model's variables.
 @Suite struct SpinAgreementTests {
     struct Pair: Sendable, CustomTestStringConvertible {
         var name: String
         var prover = Prover(isReduced: false)
         var runbook: String
-        /// Declarations, then the guarded commands.
+        /// The variable declarations.
+        ///
+        /// The guarded commands follow in `commands`.
         var variables: String
         var commands: [String]
 
@@ -27,7 +29,7 @@ import Testing
         }
     }
 
-    /// Who is told when it fails.
+    /// A failure handler that sends a notification.
     private static let tells = """
         on_failure:
           - id: tell
@@ -146,7 +148,7 @@ import Testing
                   - { id: three, notify: { channels: [oncall], severity: info, message: c } }
                 \(tells)
                 """,
-            // A notice that nobody took has failed, and the run goes on as if it had not (docs/language/notify.md).
+            // A notification that no channel accepted has failed, but the run continues (docs/language/notify.md).
             variables: "byte at; bool lost;",
             commands: ["at < 4 -> at++", "at >= 1 && at <= 3 && !lost -> lost = 1; at++"]
         ),
@@ -194,7 +196,8 @@ import Testing
             name: "a gate, and somebody cancels",
             prover: Prover(cancels: 1, isReduced: false),
             runbook: "\(gate)\n\(tells)",
-            // A cancel stops the notice that is under way, too, and the run ends (docs/language/routes.md); it had failed before.
+            // Cancelling also stops the notification in flight, and the run ends (docs/language/routes.md). It had
+            // already failed.
             variables: "byte at; bool cancelled;",
             commands: [
                 "at == 0 -> at = 1", "at == 1 -> at = 2", "at == 1 -> at = 3", "at == 3 -> at = 4",

@@ -3,10 +3,10 @@
 
 import Foundation
 
-/// A model in Promela, explored by spin.
+/// A Promela model, explored by spin.
 ///
-/// The models of these tests are one process of guarded commands, each in a `d_step`, so that a state is a valuation of the variables and
-/// nothing else.
+/// Each model is one process of guarded commands, each in a `d_step`, so that a state is exactly a valuation of the
+/// variables.
 struct SpinModel {
     struct Result: Equatable {
         var states: Int
@@ -25,9 +25,9 @@ struct SpinModel {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         try self.promela.write(to: folder.appending(path: "model.pml"), atomically: true, encoding: .utf8)
-        // Without -o2 it leaves out variables that nothing reads.
+        // Without -o2, spin omits variables that are never read.
         _ = try await Self.run(["spin", "-o2", "-a", "model.pml"], in: folder)
-        // Every state, no reduction; the search goes on behind a violation.
+        // Explore every state without reduction, and continue after a violation.
         let options = ["-O0", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]
         _ = try await Self.run(["gcc"] + options, in: folder)
         let text = try await Self.run(["./pan", "-m100000", "-c0"], in: folder)

@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    /// All keys begin their search in one slot.
+    /// A key type whose values all hash to the same slot.
     private struct Crowded: StateKey {
         var value: UInt64
 

@@ -9,8 +9,8 @@ import RunbookLanguage
 import RunbookSource
 import Testing
 
-// Goal: what holds only because nothing happens is never called proved.
-// Method: acts that depend on what the pretend cluster does not have, and properties about steps that do not act.
+// A property that holds vacuously is never reported as proved. The cases are actions that depend on something that the
+// simulated cluster lacks, and properties about steps without actions.
 @Suite struct VacuityTests {
     private static let chosen = """
           - id: which
@@ -54,8 +54,8 @@ import Testing
         #expect(trace.lines.contains { $0.text.hasSuffix(", with output 'zk1,zk2,zk3'") })
     }
 
-    // Goal: a shipped runbook whose targets a program names is proved in earnest.
-    // Method: go on where people said no, and expect the way on which they did.
+    // A shipped runbook whose targets come from a program's output is really verified. The test makes it continue after
+    // a denial, and expects a counterexample with that denial.
     @Test func `a mistake behind what a program prints is found`() throws {
         let old = "    if_failed: hand_over\n  # The approval can take"
         let original = try Prover.shipped("under_replicated_partitions")
@@ -68,7 +68,7 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    // What is asked, and what a command of ours prints.
+    // Both a probe's output and a command's output.
     @Test(arguments: [
         "probe: { targets: \"[ensemble[0]]\", ssh: { command: [mode] } }",
         "run: { targets: \"[ensemble[0]]\", command: [mode], effect: reads }",
@@ -126,7 +126,7 @@ import Testing
         #expect(wrong.violated == ["'look' before 'ask'"])
         #expect(wrong.areTracesReal)
         #expect(try prover.report(on: Prover.runbook("\(look)\n\(ask)", properties: order)).violated == [])
-        // A step that is left out has not come too early.
+        // A skipped step does not violate the order.
         let skipped = ask.replacing("id: ask,", with: "id: ask, when: size(ensemble) > 9,")
         #expect(try prover.report(on: Prover.runbook("\(skipped)\n\(look)", properties: order)).violated == [])
     }
@@ -151,7 +151,7 @@ import Testing
     }
 }
 
-// Goal: to wipe the last copy of anything is to lose it, whoever approved.
+// Wiping the last copy of any data is data loss, even with approval.
 @Suite struct LastCopyTests {
     private static func wipe(_ targets: String, _ size: Int) -> String {
         """
@@ -179,7 +179,7 @@ import Testing
     }
 }
 
-// Goal: a way that is shown says where and when it is, and begins with no more trouble than it needs.
+// A counterexample shows where and when each event happens, and starts with no more failures than it needs.
 @Suite struct TraceWordTests {
     @Test func `steps of a called runbook are told with its name`() throws {
         let called = """

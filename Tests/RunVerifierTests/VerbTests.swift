@@ -9,8 +9,7 @@ import RunbookLanguage
 import RunbookSource
 import Testing
 
-// Goal: every verb takes part in a proof.
-// Method: a runbook in which the verb matters, with and without what makes it safe.
+// The verifier models every verb. Each test uses a runbook in which the verb matters, with and without its safeguard.
 @Suite struct VerbTests {
     @Test func `branches run at the same time in every order`() throws {
         let text = Prover.runbook(
@@ -37,8 +36,9 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    // Goal: a proof goes through every answer that a condition can tell apart, and through silence.
-    // Method: a way for each answer, and each must be found possible; one that no answer leads to must not. What can be unknown stands last.
+    // A proof covers every answer that a condition can distinguish, and no answer at all. Each answer has its own
+    // branch, which must be reachable, and a branch that no answer leads to must not be. Conditions that can be unknown
+    // come last.
     @Test(arguments: [
         (
             "tls: { address: \"a:1\" }", "r.trusted && r.days_left > 14", "!r.trusted",
@@ -187,8 +187,8 @@ import Testing
         #expect(second.violated.isEmpty, "the second fault is for the undoing, which stops and leaves it to a person")
     }
 
-    // Goal: what is left to be undone is remembered.
-    // Method: a run that has to undo on one node or on two goes on differently, so the search with more nodes has more of it to tell apart.
+    // Pending undos are part of the state. Undoing on one node and on two continue differently, so a search with more
+    // nodes has more states to distinguish.
     @Test func `ways through an undoing are carried out again as they were found`() throws {
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
         let walked = try prover.verification(of: Self.undoing()).walkedAgain(every: 3)
@@ -237,7 +237,8 @@ import Testing
         #expect(try shown(text).contains("· every step can be reached, except for 'other' (line 8)"))
         #expect(try shown(text, gentle: false).contains("· every step can be reached, except for 'one' (line 7)"))
         let looked = text.replacing("parameters.gentle", with: "1 < 2")
-        // A way out may be for trouble that the pretend cluster does not have; a look that nobody comes to has no excuse.
+        // A failure handler may exist for faults that the simulated cluster does not model, but an unreachable probe is
+        // not exempt.
         #expect(try shown(looked).contains("· every step can be reached, except for 'other' (line 8)"))
         let looking = looked.replacing("other, finish: { outcome: not_needed }", with: "other, pause: 1s")
         #expect(try shown(looking).contains("✗ every step can be reached\n    ✗ no path reaches 'other' (line 8)"))
@@ -266,8 +267,8 @@ import Testing
     }
 }
 
-// Goal: a step that is looked up is the machine's own.
-// Method: walk the ways to states of the search again with a fresh machine in a fresh world, and in the simulator's, and compare at every step.
+// A cached transition matches the real machine's. The test replays the paths to search states with a fresh machine, in
+// a fresh abstract cluster and in the simulator's, and compares at every step.
 @Suite struct PackedStepTests {
     @Test(arguments: [
         ("zookeeper_quorum_loss", 97), ("multi_dc_failover", 23), ("rolling_restart_kafka", 5), ("cascade_failure", 71),
@@ -287,8 +288,9 @@ import Testing
         #expect(found.differing.first == nil)
     }
 
-    // Goal: a lie is the same one in the search, which forgets what nobody reads of members, and in the way that is shown.
-    // Method: a runbook that reads nothing of what members hold, and goes wrong only when one is silent, the last of its guises.
+    // A false probe answer is the same in the search, which abstracts unread member data, and in the counterexample.
+    // The runbook reads no member data, and fails only when a member is silent, which is the last of its possible
+    // appearances.
     @Test func `a way that needs a silent member is shown`() throws {
         let steps = """
               - id: who

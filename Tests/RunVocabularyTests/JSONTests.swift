@@ -157,7 +157,7 @@ import Testing
     }
 }
 
-/// A small seeded generator: the same numbers in every process.
+/// A small deterministic random number generator.
 struct SplitMix: RandomNumberGenerator {
     var state: UInt64
 

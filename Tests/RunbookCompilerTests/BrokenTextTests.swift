@@ -5,7 +5,7 @@ import RunbookCompiler
 import RunbookSource
 import Testing
 
-/// What is said of a text that is no YAML, besides that.
+/// Tests the further diagnostics for a text that is not valid YAML.
 @Suite struct BrokenTextTests {
     private func codes(_ text: String) -> [Int] {
         CheckedRunbook(path: "broken.yaml", text: text).diagnostics.map { Int($0.code.number) }

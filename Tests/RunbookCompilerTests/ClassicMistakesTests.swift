@@ -5,10 +5,10 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Many mistakes in one file.
+/// Tests many mistakes in one file.
 @Suite struct ClassicMistakesTests {
-    // Goal: an author sees everything that is wrong at once, each at its place, and nothing that is not wrong.
-    // Method: one file with a mistake of each kind that authors make most.
+    // An author sees all errors at once, each at its location, with no false reports. The file contains one of each
+    // common mistake.
     @Test func `the usual mistakes in one file are each told once, in the order of the file`() {
         expectProblems(
             [102, 101, 105, 303, 103, 207, 201, 203, 204],

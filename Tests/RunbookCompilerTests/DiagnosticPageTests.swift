@@ -6,15 +6,15 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// The pages about mistakes in the shape and the meaning of runbooks.
+/// Tests the diagnostic pages for structural and semantic errors in runbooks.
 @Suite struct DiagnosticPageTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "../../docs/diagnostics").standardizedFileURL
 
-    /// Numbers whose example is no text of a runbook, or too long for a page.
+    /// The codes whose example is not runbook text, or is too long for a page.
     static let shownInWords: Set<UInt16> = [100, 132, 133, 136, 302, 310, 311]
 
-    /// Where the example is wrong, for codes that no other test marks.
+    /// The location of the error in the example, for codes that no other test marks.
     static let marks: [UInt16: String] = [
         236: "order: ❶target.roles❶",
         247: "❶brokr❶",
@@ -57,8 +57,8 @@ import Testing
         #expect(!Self.codes.isEmpty)
     }
 
-    // Goal: a page shows the mistake that it explains, and its fix is one.
-    // Method: check the example and the one behind the fix; steps and heads are completed to a runbook first.
+    // Each page has an example that causes its diagnostic, and a fix that causes none. Fragments are first completed to
+    // a whole runbook.
     @Test(arguments: codes)
     func `a page's example gives its diagnostic, and its fix gives none`(code: Diagnostic.Code) throws {
         let page = try String(contentsOf: Self.folder.appending(path: "\(code).md"), encoding: .utf8)

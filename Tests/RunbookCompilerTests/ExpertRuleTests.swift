@@ -8,9 +8,11 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// What an expert objects to; each rule's page has a wrong and a right example besides, and a test executes both.
+/// Tests the lint rules.
+///
+/// Each rule's page also has a wrong and a correct example, which another test checks.
 @Suite struct ExpertRuleTests {
-    // MARK: commands
+    // MARK: Commands
 
     static let mild: [(command: String, effect: String, name: String)] = [
         ("[systemctl, stop, kafka]", "changes", "systemctl stop"),
@@ -52,7 +54,7 @@ import Testing
         #expect(found.first?.message.hasPrefix("'\(name)' ") == true, "\(found)")
     }
 
-    // Goal: no word in a runbook switches a guard off that goes by the effect.
+    // A runbook cannot disable an effect-based guard by declaring a milder effect.
     @Test func `a command that is known counts as what it is`() throws {
         func effects(_ verb: String) throws -> (said: EffectClass?, full: EffectClass?) {
             let compiled = compile(MarkedSource(runbook("  - id: act\n    \(verb)")))
@@ -158,7 +160,7 @@ import Testing
             compile(MarkedSource(runbook(steps))).diagnostics.map(\.code.number)
         }
         #expect(codes(hard + "  - id: rest\n    pause: 10") == [403, 105])
-        // What the order of the steps says is left for later, and so is a step that is wrong itself.
+        // Rules about step order are deferred, as are rules for a step that has its own errors.
         #expect(codes("\(hard)    if_failed: nowhere\n  - id: rest\n    pause: 10") == [201, 105])
     }
 
@@ -169,7 +171,7 @@ import Testing
         expectProblems([403], in: runbook("  - id: act\n    run: { targets: brokers, \(hard) }"))
     }
 
-    // MARK: order
+    // MARK: Order
 
     @Test func `one at a time is meant for members of a cluster, and for what takes them down`() throws {
         _ = try plan(
@@ -212,7 +214,7 @@ import Testing
         expectProblems([414], in: runbook(loop + look + restart.replacing("%", with: "❶") + tell))
     }
 
-    // MARK: data
+    // MARK: Data
 
     static let gate =
         "  - id: ask\n    approve: { message: m, from: [role:sre], timeout: 5m, on_timeout: refused }\n    if_refused: done\n"
@@ -282,7 +284,7 @@ import Testing
         }
     }
 
-    // MARK: time
+    // MARK: Time
 
     @Test func `a broker has time to stop however it is told to`() throws {
         func act(_ command: String, _ timeout: String = "") -> String {
@@ -295,7 +297,7 @@ import Testing
             in: runbook("  - id: act\n    ❶run❶: { targets: \"[brokers[0]]\", service: kafka, do: stop }")
         )
         _ = try plan(of: act(command, "\n    timeout: 6m"))
-        // These only tell it to.
+        // These commands only request the stop and do not wait for it.
         _ = try plan(of: act("command: [systemctl, --no-block, stop, kafka], effect: stops"))
         _ = try plan(of: act("command: [pkill, -f, kafka.Kafka], effect: stops"))
     }
@@ -364,7 +366,7 @@ import Testing
             )
         }
         _ = try plan(of: wipe("tar, tzf, /backup/zk.tgz").replacing("❶", with: ""))
-        // Neither another file nor the data itself is the copy.
+        // Neither a different file nor the data itself counts as the backup.
         expectProblems([421], in: wipe("tar, tzf, /backup/kafka.tgz"))
         expectProblems([421], in: wipe("check-data, /var/lib/zookeeper"))
     }
@@ -398,14 +400,14 @@ import Testing
         #expect(compile(MarkedSource(both)).diagnostics.map(\.code.number) == [450])
     }
 
-    // MARK: evidence
+    // MARK: Evidence
 
     @Test func `a broker needs a quorum however it is started`() {
         let act = "run: { targets: \"[brokers[0]]\", command: [systemctl, restart, kafka], effect: restarts }"
         expectProblems([432], in: runbook("  - id: ❶act❶\n    \(act)\n    timeout: 6m"))
     }
 
-    // MARK: called runbooks
+    // MARK: Called runbooks
 
     @Test func `a runbook that is called looks, asks and takes down as if its steps stood here`() throws {
         let order = "ensemble.sortBy(n, n.mode == 'leader')"

@@ -7,7 +7,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Mistakes inside expressions: their text, names and types, each pointed at inside the scalar.
+/// Tests syntax, name and type errors in expressions, each located within its scalar.
 @Suite struct ExpressionDiagnosticTests {
     static let look = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }"
 
@@ -104,7 +104,7 @@ import Testing
         )
     }
 
-    // MARK: what can be seen from where
+    // MARK: Scopes
 
     @Test func `a loop's steps see outwards, and nothing outside sees into a loop`() {
         expectProblems(
@@ -160,7 +160,7 @@ import Testing
         )
     }
 
-    // MARK: fresh facts
+    // MARK: Fresh facts
 
     @Test func `an expression knows whose facts it reads`() throws {
         let plan = try plan(

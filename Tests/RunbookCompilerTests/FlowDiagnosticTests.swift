@@ -6,9 +6,9 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Mistakes in names and in what leads where.
+/// Tests errors in names and control flow.
 @Suite struct FlowDiagnosticTests {
-    // MARK: names
+    // MARK: Names
 
     @Test func `a step that is misspelt is told with the one that is meant, and nothing follows from it`() {
         expectProblem(
@@ -58,7 +58,7 @@ import Testing
                 head: "properties: [{ before: { first: [❶lost❶, look], then: [done, route] } }]"
             )
         )
-        // One name that is wrong is one message, with all its places.
+        // One wrong name causes one diagnostic with all its locations.
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [201], "\(found)")
         #expect(found.first?.span == source["❶"])
@@ -206,7 +206,7 @@ import Testing
         )
     }
 
-    // MARK: reaching
+    // MARK: Reachability
 
     @Test func `a step that nothing leads to is unreachable, and those behind it are not told`() {
         expectProblem(
@@ -227,7 +227,7 @@ import Testing
         )
     }
 
-    // Goal: one slip is one message: what a lost jump should have led to is not told as well.
+    // One typo causes one diagnostic. The intended target of a broken jump is not also reported as unreachable.
     @Test func `where a jump is to a step like none there is, nobody knows what is reached`() {
         let text = runbook(
             """
@@ -244,7 +244,7 @@ import Testing
             """
         )
         expectProblems([201], in: text)
-        // In another list of steps it counts for nothing.
+        // A broken jump in another list of steps has no such effect.
         let loop = """
               - id: each
                 for_each: { as: node, in: ensemble }
@@ -300,7 +300,7 @@ import Testing
         )
     }
 
-    // Goal: a mistake in what a step does never makes the steps behind it look unreachable.
+    // An error in a step's action never makes the following steps appear unreachable.
     @Test(
         arguments: [
             "pause: ❶soon❶", "choose: [{ when: ❶1❶, next: done }, { otherwise: act }]",
@@ -335,7 +335,7 @@ import Testing
         )
     }
 
-    // MARK: loops
+    // MARK: Loops
 
     @Test func `a jump back needs a bound`() {
         expectProblem(
@@ -411,7 +411,7 @@ import Testing
         #expect(plan[Plan.main].states.map(\.maxVisits) == [6, 5, 1])
     }
 
-    // MARK: rules
+    // MARK: Rules
 
     @Test(arguments: ["wipes", "moves_data", "promotes"])
     func `an act that can lose data without an approval is a warning`(effect: String) {
@@ -425,7 +425,7 @@ import Testing
     }
 
     static let wipe = "  - id: ❶wipe❶\n    run: { targets: brokers, command: [wipe], effect: wipes }"
-    /// So that nothing else is to be said about it.
+    /// A backup step, which avoids an unrelated warning.
     static let copy =
         "  - id: backup\n    run: { targets: brokers, script: tar -cf b . && sha256sum b, effect: changes }\n"
     static let gate = "approve: { message: May I?, from: [role:sre], timeout: 5m, on_timeout: refused }"

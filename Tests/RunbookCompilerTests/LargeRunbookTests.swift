@@ -9,7 +9,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// Generated runbooks are long; a check must not take longer than its text is long.
+/// Tests that the time to check a runbook is linear in its length, because generated runbooks are long.
 @Suite struct LargeRunbookTests {
     private static func text(groups: Int) -> String {
         var steps: [String] = []
@@ -53,8 +53,8 @@ import Testing
         return best
     }
 
-    // Goal: eight times the steps take about eight times as long; sixty-four times would be quadratic.
-    // Method: the better of three measurements of each size, with a wide margin for a busy machine.
+    // Eight times the steps take about eight times as long, whereas quadratic time would be sixty-four. The test takes
+    // the best of three measurements for each size, with a wide margin for a busy machine.
     @Test func `the time grows with the number of steps`() throws {
         let (small, large) = (try Self.duration(groups: 100), try Self.duration(groups: 800))
         #expect(large / small < 40, "\(small) for 400 steps, \(large) for 3,200")

@@ -5,7 +5,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Quorum arithmetic: how many members are down because of us.
+/// Tests the quorum arithmetic for the number of members that a runbook takes down.
 @Suite struct MarginRuleTests {
     private static let help =
         "start each member and wait until it is serving before you stop the next, or 'require' that more than a quorum is serving ('>', not '>=')"
@@ -65,7 +65,7 @@ import Testing
         let again = (halt + start).replacing("❶", with: "")
         let end = "        timeout: 5m\n    if_failed: done"
         _ = try plan(of: runbook(loop + again + wait + end))
-        // The gate between nodes is missing, which is another mistake.
+        // The missing check between nodes is a different error.
         expectProblems([414], in: runbook(loop + again.replacing("id: start", with: "id: ❶start❶")))
     }
 
@@ -74,7 +74,7 @@ import Testing
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, script: \"\(script)\", effect: stops }"))
     }
 
-    // One mistake, one message: who stops all need not hear that it is two at a time.
+    // One mistake causes one diagnostic. Stopping all members is not also reported as stopping two at a time.
     @Test func `stopping all of them at once is one mistake`() {
         let batch = "service: zookeeper, do: stop, batch: { size: 2, max_failures: 1 }"
         expectProblems([416], in: runbook("  - id: ❶halt❶\n    run: { targets: ensemble, \(batch) }"))

@@ -8,7 +8,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// The plan of a text and everything that is wrong with it, in the order an author reads it.
+/// Returns the plan of a text and its diagnostics in source order.
 func compile(_ source: MarkedSource) -> (plan: Plan?, diagnostics: [Diagnostic]) {
     let checked = CheckedRunbook(source.file, loader: .samples)
     return (checked.plan, checked.diagnostics)
@@ -19,7 +19,7 @@ extension RunbookLoader {
         zone == "Europe/Berlin"
     }
 
-    /// The runbooks that others call in these tests and in the pages about diagnostics.
+    /// The called runbooks for these tests and the diagnostic pages.
     static let samples = RunbookLoader(knowsZone: Self.isBerlin) { path in
         let texts = [
             "restart_one.yaml": "parameters: { broker: { type: string }, rest: { type: duration, default: 5s } }",
@@ -56,7 +56,7 @@ extension RunbookLoader {
     }
 }
 
-/// The plan of a text with nothing wrong.
+/// Returns the plan of a valid runbook.
 func plan(of text: String, at location: Testing.SourceLocation = #_sourceLocation) throws -> Plan {
     let source = MarkedSource(text)
     let (plan, diagnostics) = compile(source)
@@ -94,9 +94,9 @@ func expectProblem(
     #expect((plan == nil) == (severity == .error), sourceLocation: location)
 }
 
-/// Expects that what is suggested in words is there as a value too, and is about what is written.
+/// Expects that the suggestion in the help text is also available as a value, and refers to the source text.
 ///
-/// - Returns: the slip that was found.
+/// - Returns: The typo that was found.
 func expectSlip(
     of diagnostic: Diagnostic?,
     in source: MarkedSource,
@@ -126,7 +126,7 @@ func expectProblems(
     #expect(found.map(\.span) == marks.map { source[$0] }, "\(text)", sourceLocation: location)
 }
 
-/// A runbook over the selections `ensemble` and `brokers`, with these steps; a step `done` ends it.
+/// Returns a runbook with these steps over the selections `ensemble` and `brokers`, followed by a step `done`.
 func runbook(_ steps: String, head: String = "") -> String {
     """
     runbook: mend

@@ -7,8 +7,8 @@ import RunbookSource
 import TestSupport
 import Testing
 
-// Goal: one slip brings one message, and its help is what was meant.
-// Method: one sound runbook; each case puts one mistake into it.
+// One typo causes one diagnostic, whose help suggests the intended text. Each case inserts one mistake into a valid
+// runbook.
 @Suite struct OneMessageTests {
     struct Mistake: Sendable, CustomTestStringConvertible {
         let code: UInt16
@@ -65,7 +65,7 @@ import Testing
     private static let condition = "steps.look.results.all(r, r.open)"
     private static let list = "\"steps.look.results.filter(r, !r.open).map(r, r.target)\""
 
-    /// Mistakes that brought several messages, or none that helped.
+    /// Mistakes that used to cause several diagnostics, or no helpful one.
     static let mistakes = [
         Mistake(
             25,

@@ -7,9 +7,9 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Mistakes in branches, calls, undos, requests and secrets.
+/// Tests errors in branches, calls, undos, requests and secrets.
 @Suite struct RegionDiagnosticTests {
-    // MARK: parallel
+    // MARK: Parallel
 
     @Test func `a join asks for no more branches than there are`() {
         expectProblem(
@@ -69,7 +69,7 @@ import Testing
         #expect(compile(wrong).diagnostics.map(\.code.number) == [304])
     }
 
-    // MARK: call
+    // MARK: Call
 
     @Test func `a runbook that is called is there`() {
         expectProblem(
@@ -80,7 +80,7 @@ import Testing
         )
     }
 
-    // Goal: a mistake is shown where it is, in whichever file that may be, and once.
+    // An error is reported once, in the file that contains it.
     @Test func `a mistake in a called runbook is reported with its own place`() {
         let source = MarkedSource(
             runbook("  - id: heal\n    call: { runbook: wrong }\n  - id: again\n    call: { runbook: wrong }")
@@ -139,7 +139,7 @@ import Testing
         #expect(plan[action.regions.main].states.map(\.step) == ["rest"])
     }
 
-    // MARK: undo
+    // MARK: Undo
 
     @Test func `only what acts is undone`() {
         expectProblem(
@@ -178,7 +178,7 @@ import Testing
         )
     }
 
-    // MARK: request
+    // MARK: Request
 
     @Test func `a request says what it does, unless its method only reads`() throws {
         expectProblem(

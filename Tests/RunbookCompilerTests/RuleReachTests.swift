@@ -6,7 +6,7 @@ import RunbookLanguage
 import RunbookSource
 import Testing
 
-/// A rule holds however the same thing is written.
+/// Tests that a rule applies to every way of writing the same thing.
 @Suite struct RuleReachTests {
     private static let restart = "service: zookeeper, do: restart"
     private static let change = "run: { targets: zk, command: [x], effect: changes }"
@@ -23,7 +23,7 @@ import Testing
         return CheckedRunbook(path: "r.yaml", text: text).diagnostics.map(\.code.number)
     }
 
-    /// A loop that restarts members and waits for each, with one thing in it exchanged.
+    /// Checks a loop that restarts members and waits for each, with one part replaced.
     private static func roll(_ old: String, _ new: String) -> [String] {
         let text = """
             for_each: { as: n, in: "zk.sortBy(m, m.mode == 'leader')" }, steps: [\

@@ -7,7 +7,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// `settings.NAME` and `clusters.NAME`: declared here, given by the configuration.
+/// Tests `settings.NAME` and `clusters.NAME`, which a runbook declares and the configuration supplies.
 @Suite struct SettingTests {
     private static let declared = """
         runbook: mend

@@ -5,7 +5,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Comments that answer a warning.
+/// Tests comments that suppress a warning.
 @Suite struct SilenceTests {
     private static func stop(_ before: String, _ behind: String) -> String {
         runbook(
@@ -42,7 +42,7 @@ import Testing
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [458, 440], "\(found)")
         #expect(found.first?.span == source["❶"])
-        // A number that nobody gave is probably a slip; an error is none.
+        // An unassigned code is probably a typo, but the code of an error is not.
         #expect((found.first?.slip != nil) == (word == "RB0499"), "\(found)")
     }
 

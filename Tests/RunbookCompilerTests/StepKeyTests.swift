@@ -6,8 +6,8 @@ import RunbookSource
 import TestSupport
 import Testing
 
-// Goal: an editor leaves out exactly the keys that the checker refuses beside a verb.
-// Method: every such key beside every verb.
+// An editor omits exactly the keys that the checker rejects next to a verb. The test tries every such key with every
+// verb.
 @Suite struct StepKeyTests {
     private static let verbs = [
         ("probe", "probe: { targets: nodes, tcp: { port: client } }"),
@@ -42,7 +42,7 @@ import Testing
 
                 """
             let found = compile(MarkedSource(text)).diagnostics
-            // The key is unknown, or says nothing here.
+            // The key is unknown, or has no effect here.
             let isRefused = found.contains { [102, 234].contains($0.code.number) }
             let isIdle = StepKeys.withoutEffect(beside: verb).contains(key)
             #expect(isRefused == isIdle, "'\(key)' beside '\(verb)': \(found.map(\.message))")

@@ -6,8 +6,8 @@ import RunbookSource
 import TestSupport
 import Testing
 
-// Goal: each mistake that authors make most brings one message, at its column, with what to do.
-// Method: one sound runbook; each case puts one mistake into it.
+// Each common mistake causes one diagnostic, at the right column and with help. Each case inserts one mistake into a
+// valid runbook.
 @Suite struct TenMistakesTests {
     struct Mistake: Sendable, CustomTestStringConvertible {
         let name: String

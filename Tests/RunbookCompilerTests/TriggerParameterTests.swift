@@ -6,7 +6,7 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// What a condition gives to its run.
+/// Tests the parameters that a condition passes to its run.
 @Suite struct TriggerParameterTests {
     @Test(arguments: [
         ("node", "node: ❶size(nodes)❶"), ("node", "❶nod❶: nodes[0].name"), ("node", "node: nodes[0].❶nam❶"),

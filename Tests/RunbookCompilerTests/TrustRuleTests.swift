@@ -6,9 +6,11 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// What a runbook takes for granted; each rule's page has a wrong and a right example besides, and a test executes both.
+/// Tests the rules about unchecked assumptions.
+///
+/// Each rule's page also has a wrong and a correct example, which another test checks.
 @Suite struct TrustRuleTests {
-    // MARK: a broker that reads its logs
+    // MARK: Broker log recovery
 
     private static func restartLoop(_ waiting: String, _ route: String = "if_timed_out: restart_broker") -> String {
         runbook(
@@ -45,7 +47,7 @@ import Testing
         #expect(!compile(source).diagnostics.contains { $0.code.number == 447 })
     }
 
-    // MARK: clients
+    // MARK: Clients
 
     private static func roll(
         _ signal: String,
@@ -101,7 +103,7 @@ import Testing
         #expect(compile(MarkedSource(text)).diagnostics == [])
     }
 
-    // MARK: messages
+    // MARK: Notifications
 
     private static func told(_ route: String) -> String {
         runbook(
@@ -137,7 +139,7 @@ import Testing
         #expect(compile(MarkedSource(text)).diagnostics == [])
     }
 
-    // MARK: identity
+    // MARK: Identity
 
     private static func wipe(_ asked: String) -> String {
         runbook(
@@ -170,7 +172,7 @@ import Testing
         #expect(compile(MarkedSource(Self.wipe("srvr, disk_epoch, cluster_id"))).diagnostics == [])
     }
 
-    // MARK: rehearsal
+    // MARK: Simulation
 
     private static func automatic(_ autonomy: String, _ properties: String = "") -> String {
         """
@@ -201,7 +203,7 @@ import Testing
         )
     }
 
-    // Goal: whoever is started by an alert or a webhook is judged as whoever is started by a condition.
+    // A runbook triggered by an alert or a webhook is checked like one triggered by a condition.
     @Test(arguments: ["alert: KafkaBrokerDown", "webhook: deploy_failed"])
     func `what others may start acts alone, too`(trigger: String) {
         let source = """

@@ -6,9 +6,9 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Mistakes in parameters and in what verbs and their keys mean.
+/// Tests errors in parameters and in the semantics of verbs and their keys.
 @Suite struct VerbDiagnosticTests {
-    // MARK: parameters
+    // MARK: Parameters
 
     @Test(
         arguments: [
@@ -49,7 +49,7 @@ import Testing
         )
     }
 
-    // MARK: targets
+    // MARK: Targets
 
     @Test(
         arguments: [
@@ -81,7 +81,7 @@ import Testing
         )
     }
 
-    // MARK: waiting and asking
+    // MARK: Wait and approve
 
     @Test func `a wait and a gate have a timeout`() {
         expectProblem(
@@ -168,7 +168,7 @@ import Testing
         )
     }
 
-    // MARK: choosing
+    // MARK: Choose
 
     @Test func `a choice says what happens otherwise`() {
         expectProblem(
@@ -211,7 +211,7 @@ import Testing
         )
     }
 
-    // MARK: run
+    // MARK: Run
 
     @Test func `a command says what it does to its targets`() {
         expectProblem(

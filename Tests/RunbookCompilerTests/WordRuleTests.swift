@@ -5,9 +5,9 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// Texts that are right as texts, and surely not what was meant.
+/// Tests strings that are valid but almost certainly unintended.
 @Suite struct WordRuleTests {
-    // MARK: commands
+    // MARK: Commands
 
     @Test func `a command is a list of words, and no shell reads it`() throws {
         expectProblem(
@@ -49,7 +49,7 @@ import Testing
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, command: \(command), effect: reads }"))
     }
 
-    // MARK: braces
+    // MARK: Braces
 
     @Test(arguments: ["{{ run.elapsed }}", "${ run.elapsed }", "{{run.elapsed}}", "${run.elapsed}"])
     func `braces of other tools go out as they stand`(text: String) {
@@ -67,7 +67,7 @@ import Testing
         _ = try plan(of: runbook("  - id: tell\n    notify: { channels: [c], message: \"\(text)\" }"))
     }
 
-    // MARK: comparisons
+    // MARK: Comparisons
 
     private static func decide(_ condition: String) -> String {
         runbook(

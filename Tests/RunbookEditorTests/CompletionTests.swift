@@ -5,7 +5,7 @@ import RunbookEditor
 import RunbookSource
 import Testing
 
-/// What is offered while a runbook is typed, most of the time in a text that is no YAML.
+/// Tests completion while a runbook is being typed, when the text is usually not valid YAML.
 @Suite struct CompletionTests {
     @Test func `a new step is offered every verb, and nothing that it has already`() throws {
         let offered = try EditedRunbook("  - id: new\n    title: x\n    ¦").completions

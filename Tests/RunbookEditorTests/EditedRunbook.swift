@@ -13,7 +13,9 @@ struct EditedRunbook {
     let document: RunbookDocument
     let cursor: Int
 
-    /// A part of a runbook, or a whole one; `good` is what was there before the last key press.
+    /// Creates a document from a fragment or a whole runbook.
+    ///
+    /// `good` is the text before the last key press.
     init(_ text: String, after good: String = Self.good) throws {
         let whole = text.contains("runbook:") ? text : good + text
         let parts = whole.components(separatedBy: "¦")
@@ -31,7 +33,7 @@ struct EditedRunbook {
         self.document.hover(at: self.cursor, page: page)?.text
     }
 
-    /// The text once a fix has been made.
+    /// Returns the text after applying the edits.
     func applying(_ edits: [TextEdit]) -> String {
         var bytes = self.document.file.utf8
         for edit in edits.sorted(by: { $0.span.start > $1.span.start }) {

@@ -6,10 +6,10 @@ import RunbookSource
 import TestSupport
 import Testing
 
-/// An editor asks at every place and in every state of a text.
+/// Tests editor requests at every position and in every state of a text.
 @Suite struct HalfWrittenTests {
-    // Goal: nothing that is typed ends the program, or leads outside the text.
-    // Method: every prefix of a runbook, and what is around it, asked everything at its end.
+    // No typed text causes a crash or a position outside the text. The test sends every request at the end of every
+    // prefix of a runbook.
     @Test func `every beginning of a runbook has answers`() throws {
         let bytes = Array(EditedRunbook.good.utf8)
         var document = RunbookDocument(path: "mend.yaml", text: "", grammar: EditedRunbook.grammar)
@@ -19,7 +19,7 @@ import Testing
         }
     }
 
-    // Method: bytes of a runbook replaced, doubled and taken out at random, from seeds.
+    // Bytes of a runbook are replaced, duplicated and deleted pseudo-randomly.
     @Test(arguments: 1...8) func `a damaged runbook has answers`(seed: Int) throws {
         var random = SeededGenerator(seed: UInt64(seed))
         var document = RunbookDocument(

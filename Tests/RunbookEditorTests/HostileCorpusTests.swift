@@ -11,9 +11,9 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// Files that nobody would write on purpose, and files that chance has written, through the parser, the checker and CEL.
+/// Passes pathological and random files through the parser, the checker and CEL.
 @Suite struct HostileCorpusTests {
-    /// Everything that a check does, and the CPU time that it took.
+    /// Runs a full check, and returns its result and CPU time.
     private static func check(_ bytes: [UInt8]) -> (diagnostics: [Diagnostic], seconds: Double, text: String) {
         let start = self.cpuSeconds
         let document = YAMLDocument.parse(path: "hostile.yaml", bytes: bytes)
@@ -28,7 +28,10 @@ import Testing
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
-    /// A release build needs less than 50 milliseconds for each; tests are not optimized, and run beside others on machines that are slow.
+    /// The time limit in seconds.
+    ///
+    /// A release build needs less than 50 milliseconds per file, but tests are unoptimized and run concurrently on slow
+    /// machines.
     private static let limit = 20.0
 
     @Test(arguments: HostileCorpus.refused)
@@ -36,7 +39,7 @@ import Testing
         let (diagnostics, seconds, text) = Self.check(hostile.bytes)
         #expect(diagnostics.hasErrors)
         #expect(seconds < Self.limit, "\(seconds) s")
-        // Nothing that steers a terminal or turns writing around is passed on.
+        // No terminal control characters or bidirectional overrides are passed through.
         let steering = text.unicodeScalars.filter { scalar in
             scalar != "\n"
                 && (scalar.value < 0x20 || (0x7F...0x9F).contains(scalar.value)
@@ -44,14 +47,14 @@ import Testing
                     || (0x2066...0x2069).contains(scalar.value))
         }
         #expect(steering.isEmpty)
-        // Bytes that are no text are shown as a mark of three bytes.
+        // Invalid UTF-8 is shown as a three-byte replacement character.
         let length = String(decoding: hostile.bytes, as: UTF8.self).utf8.count
         for diagnostic in diagnostics {
             #expect(diagnostic.span.end.offset <= max(hostile.bytes.count, length), "\(diagnostic.code)")
         }
     }
 
-    /// Large, and right: each was slower than its length once.
+    /// Checks large valid files, each of which once took superlinear time.
     @Test(arguments: HostileCorpus.large)
     func `a large file is checked in a time that fits its length`(large: HostileCorpus.Case) {
         let (_, seconds, _) = Self.check(large.bytes)
@@ -68,14 +71,14 @@ import Testing
         #expect(!finds.isEmpty)
         for find in finds {
             let start = Self.cpuSeconds
-            // Ends the program when something is not as it must be.
+            // This traps if an invariant is violated.
             Intake.take(Array(try Data(contentsOf: find)))
             #expect(Self.cpuSeconds - start < Self.limit, "\(find.lastPathComponent)")
         }
     }
 
-    // Goal: no input ends the program or holds it up.
-    // Method: runbooks with pieces of the language put where they do not belong, from seeds.
+    // No input crashes or stalls the program. The test inserts language fragments at pseudo-random positions in
+    // runbooks.
     @Test(arguments: 1...8) func `a file that chance has damaged is checked in time`(seed: Int) {
         var mutation = Mutation(seed: UInt64(seed))
         for round in 0..<40 {
@@ -90,7 +93,7 @@ extension HostileCorpus.Case: CustomTestStringConvertible {
     public var testDescription: String { self.name }
 }
 
-/// Damages a text: pieces of the language, doubled and dropped ranges, bytes that are no text.
+/// Mutates a text with language fragments, duplicated and deleted ranges, and invalid UTF-8.
 private struct Mutation {
     private var random: SeededGenerator
 

@@ -5,7 +5,7 @@ import RunbookEditor
 import RunbookSource
 import Testing
 
-/// Definition, references, rename, outline, hover and cures.
+/// Tests definition, references, rename, outline, hover and quick fixes.
 @Suite struct NameTests {
     private func edited(_ old: String, _ new: String) throws -> EditedRunbook {
         try EditedRunbook(EditedRunbook.good.replacing(old, with: new, maxReplacements: 1))
@@ -37,7 +37,7 @@ import Testing
             let edited = try EditedRunbook(
                 base.replacing("  \(name):", with: "  ¦\(name):").replacing("as: m", with: "as: m¦")
             )
-            // Both marks are taken out; the cursor is at the first.
+            // Both marks are removed, and the cursor is at the first.
             guard let mention = edited.document.index?.mentions.first(where: { $0.symbol.name == name }) else {
                 Issue.record("\(name) is no name")
                 continue
@@ -55,7 +55,7 @@ import Testing
         }
     }
 
-    // Goal: a rename never breaks the file, whatever the new name means where the old one stood.
+    // A rename never breaks the file, whatever the new name means at the old name's locations.
     @Test(arguments: ["steps", "parameters", "cluster", "member"])
     func `a name that means something else is refused`(name: String) throws {
         let edited = try self.edited("  ensemble: {", "  ens¦emble: {")
@@ -89,7 +89,7 @@ import Testing
         #expect(hover?.contains(type) ?? false, "\(hover ?? "nothing")")
     }
 
-    // MARK: Cures
+    // MARK: Quick fixes
 
     @Test(arguments: [
         ("give_up\n  - id", "give_pu\n  - id", "Change to 'give_up'"),

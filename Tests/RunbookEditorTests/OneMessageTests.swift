@@ -7,8 +7,8 @@ import RunbookSource
 import TestSupport
 import Testing
 
-// Goal: one mistake is one message, whatever else depends on what is wrong.
-// Method: the runbooks that are shipped, each time with one word misspelt or one line missing; the messages are counted.
+// One mistake causes one diagnostic, whatever depends on it. The test misspells one word or removes one line of a
+// shipped runbook, and counts the diagnostics.
 @Suite struct OneMessageTests {
     @Test(arguments: [
         "runbooks/zookeeper_quorum_loss.yaml", "runbooks/cascade_failure.yaml", "examples/first_runbook.yaml",
@@ -36,7 +36,8 @@ import Testing
             document.replace(text: damaged.joined(separator: "\n"))
             let count = document.diagnostics.count
             counts[count, default: 0] += 1
-            // Three selections that become parameters: two messages about each, and its name is unknown where it is used.
+            // Three selections become parameters. Each causes two diagnostics, and its name is unknown where it is
+            // used.
             #expect(count <= 9, "\(damaged[index]): \(document.diagnostics.map(\.message))")
         }
         #expect(counts[2] ?? 0 <= 9, "\(counts)")
@@ -44,7 +45,7 @@ import Testing
         #expect(counts.filter { $0.key > 2 }.values.reduce(0, +) <= 1, "\(counts)")
     }
 
-    /// Two neighbouring letters of a word exchanged.
+    /// Swaps two adjacent letters of a word.
     private static func misspelt(_ line: String, _ random: inout SeededGenerator) -> String {
         var characters = Array(line)
         let places = characters.indices.dropLast().filter { index in

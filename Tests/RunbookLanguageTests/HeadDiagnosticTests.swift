@@ -7,7 +7,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// Mistakes above the steps: the name, parameters, selections, triggers, locks and properties.
+/// Tests errors in the runbook header: the name, parameters, selections, triggers, locks and properties.
 @Suite struct HeadDiagnosticTests {
     @Test func `a list is no runbook`() {
         expectProblem(
@@ -154,7 +154,7 @@ import Testing
         let marked = MarkedSource(source)
         let problems = shapeProblems(in: marked)
         #expect(problems.map(\.code.number) == [code])
-        // The quotation marks belong to the text's node, and not to what stands in it.
+        // The quotation marks belong to the scalar's node, not to its contents.
         #expect(problems.allSatisfy { marked["❶"].contains($0.span) })
     }
 

@@ -8,7 +8,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// What a right runbook becomes, and what is kept of a wrong one.
+/// Tests the syntax tree of a valid runbook, and the parts that are kept from an invalid one.
 @Suite struct RunbookSyntaxTests {
     private func parse(_ source: MarkedSource) throws -> RunbookSyntax {
         let root = try #require(YAMLDocument.parse(source.file, features: .runbook).root)
@@ -78,7 +78,7 @@ import Testing
         #expect(shapeProblems(in: source).map(\.code.number) == [112, 103])
     }
 
-    // Goal: an author sees all mistakes at once, in the order of the file.
+    // An author sees all errors at once, in source order.
     @Test func `several mistakes are reported in one pass`() {
         let source = MarkedSource(
             """

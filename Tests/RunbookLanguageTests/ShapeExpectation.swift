@@ -7,7 +7,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// What is wrong with the shape of a text, in the order an author reads it.
+/// Returns the structural diagnostics of a text in source order.
 func shapeProblems(in source: MarkedSource) -> [Diagnostic] {
     let document = YAMLDocument.parse(source.file, features: .runbook)
     let shape = document.root.map { RunbookParser.parse($0).diagnostics } ?? []
@@ -38,13 +38,13 @@ func expectProblem(
     #expect(found == [expected], "\(text)", sourceLocation: location)
 }
 
-/// A runbook of one step with these lines.
+/// Returns a runbook with one step made of these lines.
 func runbook(withStep lines: String) -> String {
     let indented = lines.split(separator: "\n", omittingEmptySubsequences: false).map { "    \($0)" }
     return "runbook: mend\nsteps:\n  - id: look\n" + indented.joined(separator: "\n") + "\n"
 }
 
-/// A runbook that does nothing, with these lines at its top.
+/// Returns a no-op runbook with these lines in its header.
 func runbook(withHead lines: String) -> String {
     "runbook: mend\n\(lines)\nsteps:\n  - id: done\n    finish: { outcome: succeeded }\n"
 }

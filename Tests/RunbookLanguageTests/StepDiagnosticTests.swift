@@ -8,7 +8,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// Mistakes in the shape of steps and of their verbs.
+/// Tests structural errors in steps and their verbs.
 @Suite struct StepDiagnosticTests {
     static let verbs =
         "probe, wait, run, request, approve, notify, choose, parallel, for_each, call, set, pause, finish"
@@ -91,7 +91,7 @@ import Testing
         let all =
             "runbook: mend\nsteps:\n  - id: look\n    prob: { targets: ensemble, tpc: { prt: 1 } }\n    timout: 5s\n"
         #expect(shapeProblems(in: MarkedSource(all)).map(\.code.number) == [112, 102, 102, 102])
-        // What other tools call it has other keys there.
+        // The equivalent verb of other tools has different keys.
         let other = "runbook: mend\nsteps:\n  - id: look\n    exit: { code: 1 }\n"
         #expect(shapeProblems(in: MarkedSource(other)).map(\.code.number) == [112])
     }
@@ -159,7 +159,7 @@ import Testing
         )
     }
 
-    // MARK: run
+    // MARK: Run
 
     @Test func `a run has something to run`() {
         expectProblem(
@@ -256,7 +256,7 @@ import Testing
         )
     }
 
-    // MARK: probes
+    // MARK: Probes
 
     @Test func `a probe says what to look at`() {
         expectProblem(
@@ -311,7 +311,7 @@ import Testing
         )
     }
 
-    // MARK: other verbs
+    // MARK: Other verbs
 
     @Test func `a pause needs a unit`() {
         expectProblem(105, "'30' has no unit", help: "write 30s, 30m or 30h", in: runbook(withStep: "pause: ❶30❶"))
@@ -415,7 +415,7 @@ import Testing
         )
     }
 
-    // MARK: expressions
+    // MARK: Expressions
 
     @Test func `a list is no expression, and the help says how it becomes one`() {
         expectProblem(
@@ -426,8 +426,8 @@ import Testing
         )
     }
 
-    // Goal: the place of a mistake is right wherever YAML lets an expression stand.
-    // Method: the same slip in each style of scalar.
+    // An error's location is correct wherever YAML allows an expression. The test puts the same typo in each scalar
+    // style.
     @Test(
         arguments: [
             "when: 1 > ❶)❶", "when: '1 > ❶)❶'", "when: \"1 > ❶)❶\"", "when: >-\n  1 >\n  2 || 1 > ❶)❶",

@@ -54,7 +54,7 @@ import Testing
             let start = line.utf8.count - line.drop { $0 == " " }.utf8.count
             let span = plain.file.span(utf8Range: start..<start + 1)
             let rendered = plain.render(Self.problem(at: span))
-            // A character that takes two bytes and one cell keeps the line from the short way.
+            // A two-byte character of width one keeps the line off the fast path.
             let other = MarkedSource(path: "a.yaml", line.replacing("drain", with: "dräin") + "\n")
             #expect(other.render(Self.problem(at: span)).replacing("dräin", with: "drain") == rendered)
         }

@@ -147,7 +147,7 @@ import Testing
         let walked = try #require(report.coverage.first).walked
         #expect(walked.contains { $0.step == "stop" && $0.exit.text == "failed" })
         #expect(walked.contains { $0.step == "fence" && $0.exit.text == "failed" })
-        // The undo stands at a line of its own.
+        // The undo is on its own line.
         let undo = try #require(plan.regions.first { $0.role == .undo }?.states.first)
         #expect(walked.contains { $0.place == undo.place && $0.exit.text == "succeeded" })
     }

@@ -10,7 +10,7 @@ import RunbookTesting
 import RunbookYAML
 import Testing
 
-/// Public incidents: what automation without guards did in a world, and what ours does in the same.
+/// Compares the shipped runbooks with unguarded automation in scenarios based on public incidents.
 @Suite struct IncidentTests {
     private static let folder = "examples/incidents"
 
@@ -48,7 +48,8 @@ import Testing
         #expect(Self.files.filter { $0.hasSuffix(".yaml") } == expected.sorted())
     }
 
-    // Goal: ours does no harm in any of the worlds, whatever lengths are drawn, and does not do what the other did.
+    // The shipped runbook does no harm in any scenario, for any random durations, and avoids what the unguarded
+    // automation did.
     @Test(arguments: names)
     func `ours does no harm where automation without guards did`(name: String) throws {
         for seed: UInt64 in 1...5 {
@@ -58,8 +59,8 @@ import Testing
                 try #require(incident.unguarded.result.toll), try #require(incident.guarded.result.toll)
             )
             #expect(incident.guarded.isHarmless, "\(incident.guarded.costs)")
-            // Data counts first: brokers that are stopped so that they do not write into a tree that is being rebuilt are
-            // offline for a while, and that is no worse than a tree that is forked under brokers that run.
+            // Data safety comes first. Brokers that are stopped while the tree is rebuilt are offline for a while,
+            // which is no worse than a tree that forks under running brokers.
             if incident.unguarded.isHarmless {
                 #expect(ours.mostOffline <= theirs.mostOffline)
             }

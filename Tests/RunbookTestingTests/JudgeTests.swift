@@ -8,7 +8,7 @@ import RunbookTesting
 import Testing
 
 @Suite struct JudgeTests {
-    /// A member is down, and somebody agrees after two minutes that it is started.
+    /// Runs a case in which a member is down and its start is approved after two minutes.
     private static func run(expecting expectation: String, _ more: String = "") throws -> CaseReport {
         let report = try Tried.run(
             """
@@ -74,7 +74,7 @@ import Testing
         )
     }
 
-    // Goal: under a watch each run is held against what is expected, not all of them together, and not the last one alone.
+    // Under the daemon, each run is checked against the expectations separately, not all together or only the last.
     @Test func `each run of a watch is judged by itself`() throws {
         func failures(_ more: String) throws -> [String] {
             let plan = try Tried.plan(
@@ -146,7 +146,7 @@ import Testing
         #expect(report.seed > 1)
         let single = "seed: \(report.seed)\n    durations: { start_member: { min: 1s, max: 50s } }"
         #expect(try !Self.run(expecting: "outcome: succeeded, ends_after: 2m30s", single).isPassed)
-        // Other seeds take other turns, which count as walked.
+        // Other random timings take other transitions, which count as covered.
         let slow = "seeds: 40\n    durations: { start_member: { min: 30s, max: 80s } }"
         let patient = try Self.run(expecting: "path: [look, ...]", slow)
         #expect(patient.isPassed && patient.seed == 1)

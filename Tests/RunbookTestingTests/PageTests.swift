@@ -6,9 +6,9 @@ import RunbookSource
 import RunbookTesting
 import Testing
 
-/// What docs/testing.md and the tutorial show of tests, carried out.
+/// Runs the test examples in docs/testing.md and the tutorial.
 @Suite struct PageTests {
-    /// What stands between two fences, without the page around it.
+    /// A fenced code block.
     private struct Block {
         let language: String
         let text: String
@@ -41,14 +41,14 @@ import Testing
         let blocks = try Self.blocks(of: "docs/testing.md")
         let files = blocks.indices.filter { blocks[$0].language == "yaml" && blocks[$0].text.hasPrefix("tests:") }
         try #require(files.count == 3)
-        // The first test, and the report of it.
+        // The first test and its report.
         let first = try Self.report(blocks[files[0]].text)
         let shown = blocks[files[0]...].filter { $0.language.isEmpty }.map(\.text)
         #expect(first.text() == shown[0])
-        // The case that fails, up to the coverage.
+        // The failing case, up to the coverage section.
         let second = try Self.report(blocks[files[1]].text)
         #expect(second.text().components(separatedBy: "\n\nexamples/first").first == shown[1])
-        // What cannot be walked.
+        // The unreachable transitions.
         let third = try Self.report(blocks[files[2]].text)
         #expect(third.failed == 0 && third.refuted == [])
         #expect(try #require(third.coverage.first).excused.count == 1)

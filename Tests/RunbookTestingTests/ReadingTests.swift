@@ -37,7 +37,7 @@ import Testing
         #expect(test.scenario.cluster.members.map(\.process) == [.up, .down])
         #expect(test.scenario.people.map(\.answer) == [.deny])
         #expect(test.scenario.people.map(\.roles) == [["sre"]])
-        // What befalls the world adds up; of two mishaps the more particular comes first.
+        // Faults accumulate. Of two command overrides, the more specific comes first.
         #expect(test.scenario.faults.map(\.nodes) == [["zk1"], ["zk2"]])
         #expect(test.scenario.mishaps.flatMap(\.nodes) == ["zk2", "zk1"])
         #expect(test.seeds == 7...9)
@@ -107,7 +107,7 @@ import Testing
         #expect(file.excuses.map { $0.exits.map(\.value) } == [["failed", "refused"]])
     }
 
-    // Goal: a mistake is found at its place, once, whether it stands in a case or in what is given to all of them.
+    // An error is reported once at its location, whether it is in a case or in the shared setup.
     @Test(arguments: [
         ("❶cases: []❶", 602), ("tests: a.yaml\ncases: ❶x❶", 600),
         ("tests: a.yaml\ncases: [❶x❶]", 600), ("tests: a.yaml\ncases: [{ ❶case❶: 1 }]", 643),
@@ -202,7 +202,7 @@ import Testing
         #expect(file.problems(against: try Tried.firstRunbook()).isEmpty == isKnown)
     }
 
-    // Goal: one look says everything; who mends an unknown node must not then be told of an unknown step.
+    // One check reports everything. Fixing an unknown node must not then reveal an unknown step.
     @Test func `what is wrong with a scenario hides neither names nor parameters`() throws {
         let source = MarkedSource(
             path: "x.test.yaml",
@@ -246,7 +246,7 @@ import Testing
         #expect(diagnostics.map(\.code.number).contains(647))
     }
 
-    // Goal: a page shows the mistake that it explains, and its fix is one.
+    // Each page has an example that causes its diagnostic, and a fix that causes none.
     @Test(arguments: 640...647)
     func `every page's example gives its diagnostic, and its fix gives none`(number: Int) throws {
         let code = Diagnostic.Code(UInt16(number))
@@ -261,7 +261,7 @@ import Testing
             guard let file else {
                 return mistakes.map(\.code)
             }
-            // The file that is not there is for the program to miss.
+            // A missing runbook file is reported by the command, not by the reader.
             guard file.runbook.value == "runbook.yaml" else {
                 return [Diagnostic.Code(640)]
             }

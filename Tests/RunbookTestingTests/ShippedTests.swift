@@ -7,7 +7,7 @@ import RunbookSource
 import RunbookTesting
 import Testing
 
-/// The tests that are shipped, carried out; and the same on runbooks with a planted mistake.
+/// Runs the shipped tests, both on the shipped runbooks and on runbooks with a planted mistake.
 @Suite struct ShippedTests {
     @Test func `every shipped runbook has tests`() throws {
         #expect(try Tried.shipped().count >= 7)
@@ -32,7 +32,7 @@ import Testing
         #expect(first.junit == second.junit)
     }
 
-    /// A runbook, what is changed in it, and into what.
+    /// A runbook with a text replacement.
     struct Mutant: Sendable, CustomTestStringConvertible {
         let runbook: String
         let original: String
@@ -41,8 +41,7 @@ import Testing
         var testDescription: String { "\(self.runbook): \(self.original) → \(self.planted)" }
     }
 
-    // Goal: the tests notice when somebody spoils a runbook.
-    // Method: spoil it as people do, and see that a case fails.
+    // The shipped tests detect a broken runbook. Each mutant makes a realistic mistake, and a case must fail.
     @Test(arguments: [
         Mutant(
             runbook: "rolling_restart_zookeeper",

@@ -10,7 +10,7 @@ import RunbookTesting
 import RunbookYAML
 import Testing
 
-/// Files of tests and their runbooks, from the repository or from text.
+/// Loads test files and their runbooks, from the repository or from text.
 enum Tried {
     static let repository = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..")
         .standardizedFileURL
@@ -19,7 +19,7 @@ enum Tried {
         try String(contentsOf: self.repository.appending(path: path), encoding: .utf8)
     }
 
-    /// Every file of tests that is shipped, from the root of the repository.
+    /// Returns the path of every shipped test file, relative to the repository root.
     static func shipped() throws -> [String] {
         try ["runbooks", "examples"].flatMap { folder in
             try FileManager.default.contentsOfDirectory(atPath: self.repository.appending(path: folder).path())
@@ -27,7 +27,7 @@ enum Tried {
         }
     }
 
-    /// The plan of a runbook that must be without a mistake.
+    /// Returns the plan of a runbook that must have no errors.
     static func plan(text: String, path: String = "runbook.yaml") throws -> Plan {
         let file = SourceFile(path: path, text: text)
         let document = YAMLDocument.parse(file)
@@ -48,7 +48,7 @@ enum Tried {
         return (tests, document.diagnostics + diagnostics)
     }
 
-    /// The report of tests that must be without a mistake.
+    /// Runs a test file that must have no errors, and returns its report.
     static func run(_ tests: String, of plan: Plan, only: String? = nil) throws -> TestReport {
         let file = SourceFile(path: "runbook.test.yaml", text: tests)
         let (read, mistakes) = self.read(file)
@@ -59,7 +59,7 @@ enum Tried {
         return report
     }
 
-    /// Start the members that are down, after a person said yes.
+    /// Returns the tutorial runbook, which starts stopped members after approval.
     static func firstRunbook() throws -> Plan {
         try self.plan(text: self.text("examples/first_runbook.yaml"))
     }

@@ -10,7 +10,7 @@ import Testing
 
 @testable import RunbookTesting
 
-/// What a runbook has to show before it may start by itself.
+/// Tests the checks that a runbook must pass before it may start automatically.
 @Suite struct TrialRunTests {
     private static let inventory: Inventory = {
         let names = [("zk", "zookeeper"), ("kafka", "kafka_broker"), ("app", "consumer")]

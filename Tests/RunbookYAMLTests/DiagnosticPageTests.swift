@@ -7,11 +7,10 @@ import RunbookYAML
 import Testing
 
 @Suite struct DiagnosticPageTests {
-    /// Numbers whose example cannot be shown in a page, or needs more than one file to go wrong.
+    /// The codes whose example cannot be shown on a page, or needs more than one file.
     static let shownInWords: Set<UInt16> = [2, 3, 4, 5, 6, 7, 9, 20, 33, 40]
 
-    // Goal: a page shows the mistake that it explains, and its fix is one.
-    // Method: read the first example of every page of this module, then the one behind the fix.
+    // Each of this module's diagnostic pages has an example that causes its diagnostic, and a fix that causes none.
     @Test func `every page's example gives its diagnostic, and its fix gives none`() throws {
         let folder = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../../docs/diagnostics").standardizedFileURL

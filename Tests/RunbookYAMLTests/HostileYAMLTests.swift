@@ -6,7 +6,8 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-// Everything here took seconds to minutes without a limit; a debug build under load gets generous bounds.
+// Without limits, each of these inputs took seconds to minutes. The time bounds are generous, for a debug build under
+// load.
 @Suite struct HostileYAMLTests {
     static let patience = Duration.seconds(60)
 
@@ -89,8 +90,8 @@ import Testing
         #expect(Self.codes(of: "a: " + String(repeating: "\u{202E}", count: 500)).count == 100)
     }
 
-    // Goal: no input makes the parser crash, hang, or point outside the file.
-    // Method: random bytes, random YAML punctuation, and small damage to a real runbook, from fixed seeds.
+    // No input makes the parser crash, hang or point outside the file. The deterministic inputs are random bytes,
+    // random YAML punctuation and small mutations of a real runbook.
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `random input never crashes`(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)

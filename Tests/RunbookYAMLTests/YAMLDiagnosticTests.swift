@@ -6,7 +6,7 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// A text with one mistake: where it is, its number, and what is said about it.
+/// A text with one mistake, and the expected location, code and message.
 struct Mistake: CustomTestStringConvertible {
     let marked: String
     let code: UInt16

@@ -6,7 +6,9 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-/// Each source marks, with ❶, what the word `needle` of the scalar's text should be mapped to.
+/// Tests the mapping from scalar text to source.
+///
+/// In each source, ❶ marks the expected location of the word `needle`.
 @Suite struct YAMLScalarMapTests {
     static func scalar(in source: MarkedSource) throws -> YAMLScalar {
         let document = YAMLDocument.parse(source.file)
@@ -96,9 +98,9 @@ import Testing
         #expect(scalar.span(ofUTF8Range: 1..<2) == file.span(utf8Range: 1..<2))
     }
 
-    // Goal: the tracer follows libyaml through every text, not only through the tidy ones above.
-    // Method: build scalars of all styles from random lines; whatever libyaml accepts must map exactly, and
-    // what is not an escape or a fold must map to equal bytes.
+    // The tracer agrees with libyaml on arbitrary text, not only on the tidy cases above. The test builds scalars of
+    // all styles from random lines. Everything that libyaml accepts must map exactly, and all but escapes and folds
+    // must map to equal bytes.
     @Test func `random scalars map exactly`() throws {
         var generator = SeededGenerator(seed: 7)
         let parts = [
@@ -133,7 +135,7 @@ import Testing
     }
 }
 
-/// The same numbers in every process.
+/// A deterministic random number generator.
 struct SeededGenerator: RandomNumberGenerator {
     private var state: UInt64
 

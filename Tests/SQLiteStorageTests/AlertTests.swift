@@ -6,7 +6,7 @@ import SQLiteStorage
 import Synchronization
 import Testing
 
-/// What is sent to us, on disk.
+/// Tests the persistence of incoming alerts.
 @Suite struct AlertTests {
     private static func row(_ subject: String, runbook: String = "drain", began: String = "1") -> AlertRow {
         AlertRow(runbook: runbook, subject: subject, began: began, at: 1_000, body: "{}")
@@ -57,8 +57,8 @@ import Testing
         await store.close()
     }
 
-    // Goal: nothing is acted upon twice, whatever dies in between.
-    // Method: the run and the alert's answer are one transaction, so a second run for the same alert must fail and leave nothing.
+    // No alert is acted on twice, whatever crashes. The run and the alert's answer share one transaction, so a second
+    // run for the same alert must fail and leave nothing behind.
     @Test func `a run is the one answer of an alert`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
@@ -71,13 +71,13 @@ import Testing
         }
         #expect(error?.code == .alertAnswered)
         #expect(try await store.runs(.latest(9)).map(\.id) == ["r-1"])
-        // It was a no, and not a failure: the store goes on.
+        // That was a refusal and not a failure, so the store remains usable.
         try await store.createRun(.sample("r-3"))
         await store.close()
     }
 
-    // Goal: one flush lies between an alert and its first command, and both are there after a crash or neither.
-    // Method: the run is handed over before the alert's flush; commits are counted, and then one is made to fail.
+    // There is one flush between an alert and its first command, and a crash keeps both or neither. The test submits
+    // the run before the alert is flushed, counts the commits, and then makes one fail.
     @Test func `a run that answers an alert at once is flushed with it`() async throws {
         let place = TemporaryStore()
         let commits = Mutex(0)
@@ -104,7 +104,7 @@ import Testing
         await again.close()
     }
 
-    /// Says whether the alert was made durable, and the run that answers it.
+    /// Returns whether the alert became durable, and the run that answers it.
     private static func take(
         _ subject: String,
         in store: SQLiteStore,
@@ -140,8 +140,8 @@ import Testing
         await store.close()
     }
 
-    // Goal: of many alerts at once the first is not answered with the last.
-    // Method: another one comes before the first is let go, and is itself let go only when the first is durable.
+    // The first of many concurrent alerts does not wait for the last. A second alert arrives before the first is
+    // released, and is released only when the first is durable.
     @Test(.timeLimit(.minutes(1)))
     func `an alert does not wait for the answer to one that came later`() async throws {
         let place = TemporaryStore()
@@ -182,7 +182,7 @@ import Testing
         )
         #expect(try await store.waitingAlerts().map(\.row.subject) == ["c"])
         try await store.forgetAlerts(before: 2_000)
-        // What waits is never forgotten; what was answered is new again.
+        // A pending alert is never pruned. An answered one counts as new again.
         #expect(try await store.takeAlerts([Self.row("a"), Self.row("c")]).map { $0 == nil } == [false, true])
         await store.close()
     }

@@ -35,8 +35,8 @@ import Testing
         #expect(try await second.records(of: "r1").map(\.sequence) == [1, 2, 3])
     }
 
-    // Goal: the log does not grow for ever, although no commit folds it into the database any more.
-    // Method: write several times what it may hold, one record after the other.
+    // The write-ahead log stays bounded, although commits no longer checkpoint it. The test writes several times its
+    // limit, one record at a time.
     @Test func `the log is folded into the database behind the commits`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
@@ -53,8 +53,8 @@ import Testing
         #expect(try await store.records(of: "r1", from: 200).first?.body == Array(body.utf8))
     }
 
-    // Goal: callers that share transactions get every record in, each run in its own order.
-    // Method: 64 runs append one record at a time, all at once, and the whole journal is read back.
+    // Callers that share transactions lose no record, and each run keeps its order. 64 runs concurrently append one
+    // record at a time, and the whole journal is read back.
     @Test func `sixty-four concurrent appenders lose nothing and mix nothing up`() async throws {
         let place = TemporaryStore()
         let commits = Atomic(0)
@@ -171,8 +171,7 @@ import Testing
         #expect(seen == Array(1...2_500))
     }
 
-    // Goal: more callers than the queue holds are served all the same.
-    // Method: the first commit waits until everybody has started.
+    // Callers beyond the queue's capacity are still served. The first commit waits until all callers have started.
     @Test func `callers beyond the queue's limit wait for room`() async throws {
         let place = TemporaryStore()
         let gate = DispatchSemaphore(value: 0)

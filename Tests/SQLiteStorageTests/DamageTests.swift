@@ -126,9 +126,8 @@ import Testing
         )
     }
 
-    // Goal: whatever was acknowledged before a SIGKILL is there afterwards, without gaps.
-    // Method: a child process appends to four runs at once, notes each acknowledgement in a file of its own, and kills
-    // itself at a moment that differs from round to round.
+    // Every record acknowledged before a SIGKILL survives, without gaps. A child process appends to four runs
+    // concurrently, notes each acknowledgement in a separate file, and kills itself at a different time in each round.
     @Test(arguments: [3, 10, 25, 60, 120])
     func `an engine that is killed keeps every record it acknowledged`(milliseconds: Int) async throws {
         let place = TemporaryStore()
@@ -156,7 +155,7 @@ import Testing
             let run = "run-\(number)"
             let notes = FileManager.default.contents(atPath: "\(folder)/\(run).acknowledged") ?? Data()
             let records = try await store.records(of: run)
-            // At most the batch that was under way is there without its note.
+            // At most the in-flight batch is present without its note.
             #expect((notes.count * 2...notes.count * 2 + 2).contains(records.count))
         }
     }

@@ -8,12 +8,14 @@ import Testing
 
 private struct PowerFailure: Error {}
 
-/// Old runs are forgotten, wherever the engine ends while it does so.
+/// Tests that old runs are pruned correctly, wherever the engine crashes during pruning.
 @Suite struct ForgettingTests {
-    /// Records of the large run: more than three slices delete.
+    /// The number of records in the large run, which is more than three slices delete.
     private static let many = Int64(650)
 
-    /// Five runs; all but the last have ended, each a thousand milliseconds after the one before it.
+    /// Returns a store with five runs.
+    ///
+    /// All but the last have ended, 1,000 milliseconds apart.
     private static func filled() async throws -> TemporaryStore {
         let place = TemporaryStore()
         let store = try place.open()
@@ -77,14 +79,14 @@ private struct PowerFailure: Error {}
             let number = Int64(run.dropFirst(4)) ?? 0
             #expect(try await store.endOfForgottenRun(run) == number * 1_000)
         }
-        // A number that is free again brings nothing back.
+        // Reusing a run number does not bring back old records.
         try await store.createRun(.sample("later"))
         #expect(try await store.records(of: "later").isEmpty)
         await store.close()
     }
 
-    // Goal: wherever the engine ends, a run is either whole or not to be seen, and the next sweep goes on.
-    // Method: fail the sweep's transactions one after the other, each in a store of its own, and open it again.
+    // After a crash at any point, a run is either complete or invisible, and the next sweep continues. The test fails
+    // each of the sweep's transactions in a separate store, and reopens it.
     @Test func `an engine that ends in between leaves nothing that anybody trips over`() async throws {
         let rule = RetentionPolicy(endedBefore: 10_000, olderThan: 2_500)
         var cut = 0

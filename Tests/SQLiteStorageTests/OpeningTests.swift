@@ -37,8 +37,8 @@ import Testing
         withExtendedLifetime(store) {}
     }
 
-    // Goal: an engine that ended leaves the folder free, whatever else the process does.
-    // Method: between fork and exec a child has all descriptors of its parent; a copy of the lock's stands for such a child.
+    // A stopped engine releases the directory, whatever else the process does. Between fork and exec a child holds all
+    // of its parent's descriptors, which the test simulates by duplicating the lock's.
     @Test func `a child that is just being started does not keep the folder`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
@@ -85,8 +85,8 @@ import Testing
         #expect(try place.open(.readOnly).term == 3)
     }
 
-    // Goal: whoever reads late gets an error, and not the end of the process.
-    // Method: many read in a row while the store is closed; each of them is turned away in the end.
+    // A late reader gets an error instead of crashing the process. Many readers read repeatedly while the store is
+    // closed, and each must eventually be refused.
     @Test func `a store that is closed under its readers tells them so`() async throws {
         let place = TemporaryStore()
         let store = try place.open()

@@ -4,9 +4,9 @@
 import Glibc
 import Testing
 
-/// Talks to SQLite behind the store's back, the way a curious operator with `sqlite3` would.
+/// Accesses SQLite directly, bypassing the store, as an operator with `sqlite3` would.
 ///
-/// The library is in the process already; looking its functions up spares the tests a dependency.
+/// The library is already loaded, so looking up its symbols avoids a test dependency.
 enum RawSQLite {
     private typealias Open = @convention(c) (UnsafePointer<CChar>, UnsafeMutablePointer<OpaquePointer?>) -> Int32
     private typealias Execute =

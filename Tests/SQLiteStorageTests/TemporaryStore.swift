@@ -5,7 +5,7 @@ import Foundation
 import RunStorage
 import SQLiteStorage
 
-/// A folder for one test's store, removed with the value.
+/// A directory for one test's store, removed on deinitialization.
 final class TemporaryStore: Sendable {
     let folder: String
 
@@ -23,7 +23,7 @@ final class TemporaryStore: Sendable {
         try SQLiteStore.open(folder: self.folder, mode: mode, faults: faults)
     }
 
-    /// Changes bytes of the closed database file behind the store's back.
+    /// Changes bytes in the closed database file, bypassing the store.
     func replace(_ old: String, with new: String) throws {
         precondition(old.utf8.count == new.utf8.count)
         var file = try Data(contentsOf: URL(fileURLWithPath: self.database))

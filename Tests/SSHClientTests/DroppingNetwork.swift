@@ -3,7 +3,8 @@
 
 import Foundation
 
-/// A network with nothing but a loopback, for this process' current thread and the threads and processes that it starts.
+/// A network namespace with only a loopback interface, for the current thread and the threads and processes that it
+/// starts.
 struct DroppingNetwork {
     enum Direction: String, Codable, CaseIterable, Sendable {
         case both
@@ -15,14 +16,14 @@ struct DroppingNetwork {
 
     init() throws {
         guard Self.unshare() else { throw TestServer.Failure(description: "no network of its own: \(errno)") }
-        // By number, because later calls come from other threads.
+        // Keep a descriptor, because later calls come from other threads.
         let descriptor = open("/proc/thread-self/ns/net", O_RDONLY)
         guard descriptor >= 0 else { throw TestServer.Failure(description: "the network cannot be named") }
         self.place = "--net=/proc/\(getpid())/fd/\(descriptor)"
         try self.run("ip link set lo up")
     }
 
-    /// Whether a process of ours could make one, as it does.
+    /// Whether this process can create such a namespace.
     static var isToBeHad: Bool {
         let trial = """
             PATH=$PATH:/usr/sbin:/sbin
@@ -42,7 +43,9 @@ struct DroppingNetwork {
         try self.run("nft '\(rules.joined(separator: "; "))'")
     }
 
-    /// Drops what this user sends to a port; what others send there passes.
+    /// Drops the packets that this user sends to a port.
+    ///
+    /// Other users' packets pass.
     func dropSent(by user: uid_t, port: UInt16) throws {
         let rules = [
             "add table inet test", "add chain inet test sent { type filter hook output priority 0; }",
@@ -59,7 +62,7 @@ struct DroppingNetwork {
         try TestServer.run("/usr/bin/nsenter", [self.place, "/bin/sh", "-c", "PATH=$PATH:/usr/sbin:/sbin; \(line)"])
     }
 
-    /// Swift's Glibc module does not have `unshare`, which is for the GNU source level.
+    /// Calls `unshare`, which Swift's Glibc module omits because it needs `_GNU_SOURCE`.
     private static func unshare() -> Bool {
         typealias Unshare = @convention(c) (CInt) -> CInt
         guard let symbol = dlsym(nil, "unshare") else { return false }

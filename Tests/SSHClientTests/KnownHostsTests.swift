@@ -6,7 +6,7 @@ import Testing
 
 @testable import SSHClient
 
-/// Known-hosts files: as OpenSSH reads them, and against a real sshd.
+/// Tests known-hosts files for compatibility with OpenSSH, and against a real sshd.
 @Suite struct KnownHostsTests {
     private static let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOJOZ9F4hdsmkqlMwGJ5XNiiYiSAbdcUnjRfRxa8bNNC"
     private static let other = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFRqW9YdB9hPUfqxOVSOziMOMuQLsgmfbRcvHLZ6olkt"

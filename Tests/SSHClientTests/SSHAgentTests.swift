@@ -6,7 +6,7 @@ import SSHClient
 import TestSupport
 import Testing
 
-/// A real ssh-agent, which ends with its owner.
+/// A real ssh-agent, which is stopped on deinitialization.
 final class TestAgent: @unchecked Sendable {
     let socket: String
     private let process: pid_t
@@ -14,7 +14,8 @@ final class TestAgent: @unchecked Sendable {
     init(in folder: URL) throws {
         self.socket = folder.appending(path: "agent").path
         self.process = try startProgram("/usr/bin/ssh-agent", ["-D", "-a", self.socket])
-        // The socket's file is there a moment before anybody listens; once somebody does, 'ssh-add -l' exits with 1: no keys.
+        // The socket file exists shortly before the agent listens. Once it does, 'ssh-add -l' exits with 1, meaning no
+        // keys.
         for _ in 0..<1_000 {
             let question = ["SSH_AUTH_SOCK=\(self.socket)", "ssh-add", "-l"]
             if try runProgram("/usr/bin/env", question) == 1 { return }

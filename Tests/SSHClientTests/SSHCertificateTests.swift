@@ -7,7 +7,7 @@ import Testing
 @testable import SSHClient
 
 extension TestServer {
-    /// Signs `KEY.pub` with the key `authority`, which is made if it is missing.
+    /// Signs `KEY.pub` with the key `authority`, which is created if it is missing.
     fileprivate func sign(
         _ key: String,
         by authority: String = "ca",
@@ -29,7 +29,7 @@ extension TestServer {
         try self.start()
     }
 
-    /// The server as a host that only these known-hosts lines vouch for.
+    /// Returns the server as a host that is trusted only through these known-hosts lines.
     fileprivate func host(knownBy lines: [String]) throws -> SSHHost {
         try lines.joined(separator: "\n").write(to: self.file("known_hosts"), atomically: true, encoding: .utf8)
         var host = try self.host(type: "ed25519")
@@ -43,7 +43,7 @@ extension TestServer {
     }
 }
 
-/// User and host certificates, made by ssh-keygen and used against a real sshd.
+/// Tests user and host certificates from ssh-keygen against a real sshd.
 @Suite struct SSHCertificateTests {
     private func failure(_ host: SSHHost) async throws -> SSHError? {
         let client = try SSHClient()

@@ -6,7 +6,7 @@ import RunVocabulary
 import SSHClient
 import Testing
 
-/// Commands that run, on a real sshd.
+/// Tests running commands on a real sshd.
 @Suite struct SSHCommandTests {
     let server: TestServer
     let host: SSHHost
@@ -150,8 +150,8 @@ import Testing
         #expect(self.client.counters.sessionsOpened == 1)
     }
 
-    // Goal: no byte but zero is changed on its way through quoting, SSH and the login shell.
-    // Method: print one quoted word that holds them all, and some that shells are fond of.
+    // Every non-zero byte survives quoting, SSH and the login shell. The test prints one quoted word with all of them,
+    // and some shell syntax.
     @Test func `every byte but zero arrives when it is quoted`() async throws {
         let word = (1...255).map { UInt8($0) }
         let command = Array("printf %s ".utf8) + ShellWords.quote(word)
@@ -193,7 +193,7 @@ import Testing
     }
 }
 
-/// Output in the order in which it was shown.
+/// Collects output in the order it was streamed.
 private final class Shown: @unchecked Sendable {
     private let lock = NSLock()
     private var chunks: [SSHOutputChunk] = []

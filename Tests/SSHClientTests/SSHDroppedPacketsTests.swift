@@ -5,17 +5,18 @@ import Foundation
 import SSHClient
 import Testing
 
-/// A network that swallows packets, so that a peer is gone without a word and nobody acknowledges anything.
+/// Tests a network that drops packets, so that a peer disappears silently and nothing is acknowledged.
 ///
-/// Each test is a process in a network of its own, with an sshd in it and a filter that drops. Where networks cannot be made, the tests
-/// are left out and say so; `SSHLifeTests` then stands for them, with an sshd that is frozen.
+/// Each test is a process in its own network namespace, with an sshd and a packet filter. If namespaces cannot be
+/// created, the tests are reported as skipped, and `SSHLifeTests` covers the same behaviour with a frozen sshd.
 @Suite(
     .enabled("a network of its own needs root, and the programs unshare, nsenter, ip and nft") {
         DroppingNetwork.isToBeHad
     }
 )
 struct SSHDroppedPacketsTests {
-    // Method: drop everything under a running command; the time allowed is far more than it takes and far less than the command's own.
+    // Drop all packets under a running command. The allowed time is far longer than detection takes, and far shorter
+    // than the command's timeout.
     @Test(arguments: DroppingNetwork.Direction.allCases)
     func `a peer behind dropped packets is given up, and reached again once they pass`(
         direction: DroppingNetwork.Direction
@@ -25,7 +26,7 @@ struct SSHDroppedPacketsTests {
             let server = try TestServer()
             var configuration = SSHClient.Configuration()
             configuration.deadPeerAfter = .seconds(3)
-            // Its thread is made here, and so in our network.
+            // The client's thread is created here, and therefore in this namespace.
             let client = try SSHClient(configuration)
             let host = try server.host()
             let watch = OutputWatch()
@@ -45,7 +46,7 @@ struct SSHDroppedPacketsTests {
             #expect(doubt.code == .connectionLost)
             #expect(doubt.commandMayHaveStarted)
             #expect(client.counters.sessionsClosed == 1)
-            // A new connection gets nowhere, and is told from a host that refuses.
+            // A new connection times out, which is distinguished from a refused one.
             var patient = host
             patient.connectTimeout = .seconds(2)
             let unreached = await sshError { () throws(SSHError) in

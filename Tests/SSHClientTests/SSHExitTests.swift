@@ -6,10 +6,10 @@ import SSHClient
 import Synchronization
 import Testing
 
-/// Processes that end without a word to the client.
+/// Tests processes that exit without shutting down the client.
 @Suite struct SSHExitTests {
-    // Goal: `exit` takes the libraries apart, and no thread of ours is in them at that time.
-    // Method: a child process keeps eight threads busy with key exchanges, and exits in the midst of them, several times over.
+    // No client thread is inside the libraries when `exit` tears them down. A child process keeps eight threads busy
+    // with key exchanges and exits in the middle of them, several times.
     @Test(arguments: 1...6)
     func `a process that exits under its connections does not crash`(round: Int) async throws {
         let server = try TestServer()

@@ -5,7 +5,7 @@ import Foundation
 import SSHClient
 import Testing
 
-/// Time-outs, cancellation, and connections that die; above all whether the command may have started.
+/// Tests timeouts, cancellation and lost connections, especially whether the command may have started.
 @Suite struct SSHFailureTests {
     let client: SSHClient
 
@@ -29,8 +29,8 @@ import Testing
         #expect(client.counters.sessionsOpened == 1)
     }
 
-    // Goal: a server that keeps the place of each given-up command does not fill up.
-    // Method: give up more commands than one connection or the server's MaxSessions allows.
+    // A server that keeps a session for each abandoned command does not fill up. The test abandons more commands than
+    // one connection or the server's MaxSessions allows.
     @Test func `given-up commands do not use up a host`() async throws {
         let server = try TestServer()
         let host = try server.host()
@@ -180,8 +180,8 @@ import Testing
         #expect(self.client.counters.sessionsOpened == 2)
     }
 
-    // Goal: a kept connection that has died is never the reason that a command fails.
-    // Method: kill it and send the next command in the same moment, many times over.
+    // A dead pooled connection never causes a command to fail. The test repeatedly kills the connection and sends the
+    // next command at the same moment.
     @Test func `a command meets a connection that has just died and moves to another`() async throws {
         let server = try TestServer()
         let host = try server.host()
@@ -189,7 +189,7 @@ import Testing
             #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
             server.killConnections()
             let error = await Self.error(of: self.client, on: host)
-            // Sent in the last moment is in doubt, and nothing else is allowed to fail.
+            // A command sent at the last moment may be in doubt, but no other failure is allowed.
             #expect(error == nil || error?.commandMayHaveStarted == true)
         }
     }

@@ -5,7 +5,7 @@ import Foundation
 import SSHClient
 import Testing
 
-/// Hosts that are reached through others.
+/// Tests hosts that are reached through jump hosts.
 @Suite struct SSHJumpTests {
     let client: SSHClient
 

@@ -5,7 +5,7 @@ import Foundation
 import SSHClient
 import Testing
 
-/// Peers that die without a word.
+/// Tests peers that die silently.
 @Suite struct SSHLifeTests {
     private func client(deadPeerAfter limit: Duration) throws -> SSHClient {
         var configuration = SSHClient.Configuration()
@@ -40,7 +40,8 @@ import Testing
         #expect(client.counters.sessionsOpened == 1)
     }
 
-    // Method: no bound of time, which a busy machine would miss; the others are done while the frozen one is still waited for.
+    // Avoid a time limit, which a busy machine would miss. The other hosts must finish while the frozen one is still
+    // pending.
     @Test func `a frozen host delays no other`() async throws {
         let frozen = try TestServer()
         let other = try TestServer()

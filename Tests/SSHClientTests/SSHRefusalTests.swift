@@ -5,7 +5,7 @@ import Foundation
 import SSHClient
 import Testing
 
-/// Hosts, keys and commands that are refused, and that nothing is sent to them.
+/// Tests rejected hosts, keys and commands, and that nothing is sent in those cases.
 @Suite struct SSHRefusalTests {
     let client: SSHClient
 

@@ -5,16 +5,16 @@ import Foundation
 import SSHClient
 import TestSupport
 
-/// A real sshd on loopback, in a temporary folder that goes with it.
+/// A real sshd on loopback, with a temporary directory that is removed with it.
 ///
-/// It runs as whoever runs the tests and lets only that user in.
+/// It runs as the test user and admits only that user.
 final class TestServer: @unchecked Sendable {
     /// Only changed by the test that owns the server, between its awaits.
     private var daemon: pid_t?
     let folder: URL
     let port: UInt16
     private let options: [String]
-    /// The home folder of whoever logs in, where it is not that user's own.
+    /// The home directory for logins, if it overrides the user's own.
     private let home: String?
 
     struct Failure: Error, CustomStringConvertible {
@@ -65,13 +65,13 @@ final class TestServer: @unchecked Sendable {
         try SSHPublicKey(line: String(contentsOf: self.file("\(name).pub"), encoding: .utf8))
     }
 
-    /// Lets a key made by ``makeKey(_:type:passphrase:)`` in.
+    /// Authorizes a key created by ``makeKey(_:type:passphrase:)``.
     func authorize(_ name: String) throws {
         let keys = try ["user", name].map { try String(contentsOf: self.file("\($0).pub"), encoding: .utf8) }
         try keys.joined().write(to: self.file("authorized_keys"), atomically: true, encoding: .utf8)
     }
 
-    /// How to reach the server, rightly pinned.
+    /// Returns the server's connection settings, with the correct host key pinned.
     func host(key: String = "user", passphrase: SSHPassphrase? = nil, type: String = "ed25519") throws -> SSHHost {
         SSHHost(
             name: "alpha",
@@ -96,10 +96,10 @@ final class TestServer: @unchecked Sendable {
         throw Failure(description: "sshd did not start: \((try? self.log()) ?? "")")
     }
 
-    /// What the environment of every command on this server contains.
+    /// The marker in the environment of every command on this server.
     private var mark: String { "SELFHEAL_TEST_SERVER=\(self.folder.lastPathComponent)" }
 
-    /// Ends the commands that were given up and run on.
+    /// Kills abandoned commands that are still running.
     private func killCommands() {
         for name in (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? [] {
             guard let process = pid_t(name),
@@ -110,7 +110,7 @@ final class TestServer: @unchecked Sendable {
         }
     }
 
-    /// Ends the daemon and every connection that it serves.
+    /// Stops the daemon and all its connections.
     func stop() {
         guard let daemon = self.daemon else { return }
         self.killConnections()
@@ -119,7 +119,7 @@ final class TestServer: @unchecked Sendable {
         self.daemon = nil
     }
 
-    /// Kills the processes that serve connections; the daemon goes on.
+    /// Kills the processes that serve connections, and leaves the daemon running.
     func killConnections() {
         guard let daemon = self.daemon else { return }
         for process in Self.descendants(of: daemon) where Self.isSSHD(process) {
@@ -140,7 +140,7 @@ final class TestServer: @unchecked Sendable {
                 "UsePAM no", "PasswordAuthentication no", "KbdInteractiveAuthentication no",
                 "PermitRootLogin prohibit-password", "UseDNS no", "PrintMotd no", "PrintLastLog no",
                 "LogLevel VERBOSE",
-                // Debian's bash reads ~/.bashrc for remote commands otherwise, which may say or cost anything.
+                // Otherwise Debian's bash reads ~/.bashrc for remote commands, which may print output or be slow.
                 "SetEnv SHLVL=2 \(self.mark)" + (self.home.map { " HOME=\($0)" } ?? ""),
             ]
             + self.options
@@ -152,9 +152,9 @@ final class TestServer: @unchecked Sendable {
         )
     }
 
-    // MARK: The system
+    // MARK: System helpers
 
-    /// Stops the daemon and everybody who serves a connection in their tracks, or lets them go on.
+    /// Sends a signal to the daemon and its connection processes, to suspend or resume them.
     func signalAll(_ signal: Int32) {
         guard let daemon = self.daemon else { return }
         for process in [daemon] + Self.descendants(of: daemon) {
@@ -179,7 +179,8 @@ final class TestServer: @unchecked Sendable {
         (try? String(contentsOfFile: "/proc/\(process)/comm", encoding: .utf8))?.hasPrefix("sshd") ?? false
     }
 
-    /// Below the kernel's ephemeral ports, so that no other test's socket takes it before the caller's server binds it.
+    /// Returns a free port below the ephemeral range, so that no other test's socket takes it before the caller binds
+    /// it.
     static func freePort() throws -> UInt16 {
         for _ in 0..<100 {
             let port = UInt16.random(in: 12_000..<32_000)
@@ -219,7 +220,7 @@ final class Listener: Sendable {
         close(self.descriptor)
     }
 
-    /// Connects until nobody else can: the kernel then drops further attempts.
+    /// Fills the accept queue, so that the kernel drops further connection attempts.
     func fill() -> [Int32] {
         (0..<4).map { _ in
             let client = socket(
@@ -250,7 +251,7 @@ final class Listener: Sendable {
     }
 }
 
-/// Lets a test wait for output instead of for time.
+/// Lets a test wait for output instead of sleeping.
 final class OutputWatch: Sendable {
     private let stream: AsyncStream<SSHOutputChunk>
     private let continuation: AsyncStream<SSHOutputChunk>.Continuation
@@ -269,7 +270,7 @@ final class OutputWatch: Sendable {
     }
 }
 
-/// The error that `body` throws, or `nil` if it does not.
+/// Returns the error that `body` throws, or `nil` if it succeeds.
 func sshError(_ body: () async throws(SSHError) -> SSHCommandResult) async -> SSHError? {
     do {
         _ = try await body()

@@ -8,23 +8,23 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-// Goal: schema and loader agree on what a configuration looks like, as schema and parser do on runbooks.
-// Method: the example that is shipped and one with every section in it, each time with one key taken out, renamed or given a value of
-// another kind, chosen by a seed.
+// The schema and the loader agree on the structure of a configuration. The test mutates the shipped example and one
+// with every section, each time removing, renaming or retyping one pseudo-randomly chosen key.
 @Suite struct ConfigurationMutationTests {
     static let rounds = 400
 
-    /// What a schema cannot say: texts with a grammar of their own, names that must be there or must differ, and what depends on two places.
+    /// The diagnostics that a schema cannot express: strings with their own grammar, required or unique names, and
+    /// cross-field rules.
     static let beyondSchemas: Set<UInt16> = [
         504, 505, 509, 510, 511, 518, 519, 533, 535, 536, 537, 540, 543, 546,
     ]
 
-    /// What each node may say for itself, and must where it is not said for all.
+    /// The keys that each node may set, and must set if there is no shared default.
     static let saidForAll: Set<String> = ["without 'ssh'", "without 'user'", "without 'identity_file'"]
 
     private static let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFRqW9YdB9hPUfqxOVSOziMOMuQLsgmfbRcvHLZ6olkt zk2"
 
-    /// But `environment`, which names a further file.
+    /// A configuration with every section except `environment`, which names another file.
     static let everySection = """
         clusters: { mirror: { name: kafka-mirror, id: abc, datacenter: west } }
         settings: { settle_time: 2m, most: 3, careful: true }

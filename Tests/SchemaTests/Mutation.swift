@@ -5,7 +5,7 @@ import RunbookSource
 import RunbookYAML
 import TestSupport
 
-/// One change of one mapping, which is found by its number.
+/// One change to one mapping, identified by its index.
 struct Mutation {
     let place: Int
     var random: SeededGenerator
@@ -73,7 +73,7 @@ struct Mutation {
 }
 
 extension YAMLNode {
-    /// How many mappings there are inside, this one included.
+    /// The number of mappings in the tree, including this one.
     var mappingCount: Int {
         switch self.kind {
         case .scalar: 0

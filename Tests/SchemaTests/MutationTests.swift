@@ -9,18 +9,20 @@ import RunbookYAML
 import TestSupport
 import Testing
 
-// Goal: schema and parser agree on what a runbook looks like, and not only where somebody thought of an example.
-// Method: the runbooks that are shipped and one with every verb in it, each time with one key taken out, renamed or given a value of
-// another kind, chosen by a seed; one of the two refuses what the other lets pass only where the schema cannot know better.
+// The schema and the parser agree on the structure of a runbook, beyond the hand-written examples. The test mutates the
+// shipped runbooks and one with every verb, each time removing, renaming or retyping one pseudo-randomly chosen key.
+// They may disagree only on rules that a schema cannot express.
 @Suite struct MutationTests {
     static let rounds = 150
 
-    /// What a schema cannot say: texts with a grammar of their own, and what depends on two places at once.
+    /// The diagnostics that a schema cannot express: strings with their own grammar, and cross-field rules.
     static let beyondSchemas: Set<UInt16> = [
         13, 26, 105, 107, 108, 109, 110, 116, 119, 123, 124, 127, 301, 302, 303, 304, 305, 306, 307, 308, 309, 310, 311,
     ]
 
-    /// What the parser lets pass though an editor underlines it: a service that has a port may call it anything, and so may who writes a runbook.
+    /// The mutations that the parser accepts although an editor underlines them.
+    ///
+    /// Port names and runbook names may be any scalar.
     static let lenient: Set<String> = ["'port' is true", "'runbook' is true"]
 
     static let everyVerb = """
@@ -140,7 +142,7 @@ import Testing
             let (syntax, shape) = RunbookParser.parse(mutant)
             let codes = shape.filter { $0.severity == .error }.map(\.code.number)
             let structural = codes.filter { !Self.beyondSchemas.contains($0) }
-            // A name that nothing has, and a word of a list that the compiler keeps, are wrong in their meaning.
+            // An unknown name, or a value outside a list that the compiler checks, is a semantic error.
             let isRefused = !codes.isEmpty || !Self.compiles(syntax)
             refused += problems.isEmpty ? 0 : 1
             #expect(
@@ -152,7 +154,7 @@ import Testing
                 "round \(round), \(mutation.what): the parser alone says \(structural)"
             )
         }
-        // Most keys may be left out; most words may not be other words.
+        // Most keys are optional, but most values cannot be replaced.
         #expect(refused > Self.rounds / 3)
     }
 }

@@ -5,9 +5,9 @@ import Foundation
 import RunVocabulary
 import RunbookYAML
 
-/// A shipped JSON Schema, and as much of a validator as our schemas need.
+/// A shipped JSON Schema, with a validator that supports only the keywords that our schemas use.
 struct Schema {
-    /// A keyword that is used in a schema and that the validator would not look at.
+    /// A schema uses a keyword that the validator does not support.
     struct UnknownKeyword: Error {
         let keyword: String
     }
@@ -25,7 +25,9 @@ struct Schema {
 
     // MARK: Validation
 
-    /// Where the value breaks the schema, as paths with what is wrong there; at most the first few matter to anyone.
+    /// Returns the schema violations of a value, each with its path.
+    ///
+    /// Only the first few are usually of interest.
     func problems(with value: JSON) throws -> [String] {
         try self.problems(with: value, by: self.root, at: "")
     }
@@ -53,7 +55,7 @@ struct Schema {
         let list = argument.arrayValue ?? []
         switch keyword {
         case "$schema", "$defs", "title", "description", "default", "examples": return []
-        // Beside 'properties' and 'propertyNames' it is looked at there.
+        // Next to 'properties' or 'propertyNames', this keyword is handled in those cases.
         case "additionalProperties":
             guard argument.members != nil, schema["properties"] == nil, schema["propertyNames"] == nil else {
                 return []
@@ -137,7 +139,7 @@ struct Schema {
 }
 
 extension JSON {
-    /// What a schema sees of a YAML file.
+    /// Converts a YAML node to the JSON that a schema validates.
     init(_ node: YAMLNode) {
         switch node.kind {
         case .mapping(let pairs): self = .object(pairs.map { JSONMember($0.key.text, JSON($0.value)) })
@@ -155,11 +157,11 @@ extension JSON {
 
 }
 
-/// The files that are shipped.
+/// The shipped files.
 enum Repository {
     static let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..").standardizedFileURL
 
-    /// The YAML files of a folder, by name.
+    /// Returns the YAML files in a directory, sorted by name.
     static func files(in folder: String) throws -> [String] {
         try FileManager.default.contentsOfDirectory(atPath: self.root.appending(path: folder).path())
             .filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted().map { "\(folder)/\($0)" }

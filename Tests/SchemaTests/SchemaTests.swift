@@ -27,8 +27,8 @@ import Testing
         #expect(try Schema("selfheal").problems(with: JSON(root)) == [])
     }
 
-    // Goal: what an editor underlines, the checker refuses, and the other way round.
-    // Method: mistakes of every sort in otherwise valid files.
+    // An editor underlines exactly what the checker rejects. The cases are mistakes of every kind in otherwise valid
+    // files.
     @Test(arguments: [
         "title: a runbook without a name or steps",
         "{ runbook: a, steps: [] }",
@@ -74,7 +74,7 @@ import Testing
         #expect(RunbookParser.parse(root).diagnostics.hasErrors)
     }
 
-    // Goal: an editor without the language server shows what is most often forgotten.
+    // An editor without the language server still flags the most commonly forgotten keys.
     @Test(arguments: [
         "wait: { targets: t, tcp: { port: 1 }, until: result.open }", "choose: [{ when: 'true', next: b }]",
         "run: { targets: t, command: [ls] }", "run: { local: true, script: ls }",

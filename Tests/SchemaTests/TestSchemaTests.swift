@@ -8,7 +8,7 @@ import RunbookTesting
 import RunbookYAML
 import Testing
 
-/// The schemas of scenarios and of tests, which share one reader.
+/// Tests the scenario and test schemas, which share one reader.
 @Suite struct TestSchemaTests {
     @Test func `every file of tests that is shipped is valid by its schema`() throws {
         let schema = try Schema("test")

@@ -14,9 +14,9 @@ private struct Example {
     let name: String
     let text: String
     var overlay: String?
-    /// Whether it is a part, to which a cluster belongs.
+    /// Whether this is a fragment that needs a cluster added.
     var isPart = false
-    /// What has to be said besides, as for `--set`, where the file alone does not say enough.
+    /// The extra overrides, in `--set` form, that an incomplete file needs.
     var needs: [String] = []
 }
 
@@ -274,7 +274,8 @@ private struct Example {
         let base = try #require(byName["base alone"]?.configuration)
         #expect(base.watch.every == .seconds(30))
         #expect(base.watch.timeout == .seconds(15))
-        // The interval was shortened in production, and the timeout below it was not: the rule that both documents have.
+        // Production shortens the interval but not the inherited timeout, which breaks a rule that both documents
+        // state.
         let production = try #require(byName["base and production"])
         #expect(production.diagnostics.first { $0.code.number == 534 }?.notes.first?.span?.start.line == 13)
         let fixed = Loaded(

@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// Any key whose bytes are whole.
+/// An arbitrary well-formed key.
 let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
 
 @Suite struct ClusterTests {

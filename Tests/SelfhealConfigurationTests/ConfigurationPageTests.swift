@@ -17,8 +17,7 @@ import Testing
         "SHORT_TOKEN": "secret",
     ]
 
-    // Goal: a page shows the mistake that it explains, and its fix is one.
-    // Method: load the first example of every page of this module, then the one behind the fix.
+    // Each of this module's diagnostic pages has an example that causes its diagnostic, and a fix that causes none.
     @Test(
         arguments: Array([UInt16(500)...529, 532...537, 540...543, 570...574, 577...581, 583...584].joined())
     )
@@ -44,7 +43,7 @@ import Testing
         #expect(fixed.configuration != nil)
     }
 
-    /// What the pages about several files find beside them.
+    /// The additional files for the pages with multi-file examples.
     private static let files: [String: String] = [
         "/etc/selfheal/nodes.yaml": "cluster: { nodes: [{ name: edge1, host: edge1.example.com }] }",
         "/etc/selfheal/watch.yaml": "watch: { cooldown: 1m }",
@@ -100,7 +99,7 @@ import Testing
     }
 }
 
-/// The files that are shipped.
+/// The shipped files.
 enum Repository {
     static let root = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "../..").standardizedFileURL
 

@@ -9,7 +9,7 @@ import RunbookYAML
 import SelfhealConfiguration
 import Testing
 
-/// What `selfheal config show` prints.
+/// Tests the output of `selfheal config show`.
 @Suite struct EffectiveTests {
     private static let text = """
         cluster:
@@ -143,8 +143,8 @@ import Testing
         #expect(root["watch"]?["channels"] == nil && root["watch"]?["touch"] == nil && root["http"] == nil)
     }
 
-    // Goal: what is printed means what was read.
-    // Method: load it again, with all that is not said by default.
+    // The printed configuration is equivalent to the original. The test loads it again, including all non-default
+    // values.
     @Test func `what is printed can be read again`() throws {
         let text = try Repository.text("examples/selfheal.yaml")
         let first = Loaded(

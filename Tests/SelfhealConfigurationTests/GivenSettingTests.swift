@@ -7,7 +7,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// What runbooks read of their site.
+/// Tests the site-specific settings that runbooks read.
 @Suite struct GivenSettingTests {
     @Test func `settings keep their order, their text and their place`() {
         let loaded = Loaded.withCluster(

@@ -8,7 +8,7 @@ import RunbookSource
 import SelfhealConfiguration
 import Testing
 
-/// `include:`, environments and their overlays: what lies upon what.
+/// Tests the precedence of `include:`, environments and overlays.
 @Suite struct LayerTests {
     private static let cluster = "cluster: { zookeeper_nodes: [{ name: zk1, host: zk1 }] }\n"
 
@@ -163,7 +163,7 @@ import Testing
         #expect(Self.names(loaded) == ["k1"])
         #expect(loaded.configuration?.inventory["k1"]?.ports == ["broker": 9_093])
         #expect(loaded.configuration?.inventory["k1"]?.labels == ["tier": "gold"])
-        // 'interval' lies upon 'interval_seconds', which is the same key.
+        // 'interval' overrides 'interval_seconds', because they are the same key.
         #expect(loaded.configuration?.watch.every == .seconds(20))
     }
 
@@ -225,7 +225,7 @@ import Testing
         #expect(loaded.found == ["RB0568 --set:1", "RB0568 selfheal.yaml:4", "RB0568 selfheal.yaml:6"])
     }
 
-    // MARK: Rules of production
+    // MARK: Production rules
 
     @Test func `production has three brokers, wherever it is said`() {
         let brokers = "cluster: { kafka_brokers: [{ host: a }, { host: b }] }\n"
@@ -245,7 +245,7 @@ import Testing
         let loaded = Loaded(text, overlay: "staging")
         #expect(loaded.diagnostics == [])
         #expect(loaded.configuration?.watch.cooldown == .minutes(1))
-        // At the bottom there is nothing that it could mean.
+        // In the lowest layer, null has nothing to remove.
         #expect(Loaded(Self.nodes + "http: null").configuration == nil)
     }
 
@@ -259,7 +259,7 @@ import Testing
         #expect(Loaded(Self.nodes + overlay + "environment: laboratory").diagnostics == [])
     }
 
-    // Goal: no message shows a secret, whatever the message is about.
+    // No diagnostic shows a secret, whatever it is about.
     @Test func `lines of a file are shown with their secrets covered`() throws {
         let text =
             Self.nodes + """

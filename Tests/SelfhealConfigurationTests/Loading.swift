@@ -14,7 +14,9 @@ struct Loaded {
     var configuration: SelfhealConfiguration? { self.result.configuration }
     var diagnostics: [Diagnostic] { self.result.diagnostics }
 
-    /// The other files are given by their paths: `/etc/selfheal/nodes.yaml`.
+    /// Loads the text.
+    ///
+    /// Other files are given by full path, such as `/etc/selfheal/nodes.yaml`.
     init(
         _ text: String,
         environment: [String: String] = [:],
@@ -37,17 +39,17 @@ struct Loaded {
         )
     }
 
-    /// A cluster of one ZooKeeper server, and what a test is about.
+    /// Loads a cluster of one ZooKeeper server, followed by the text under test.
     static func withCluster(_ text: String, environment: [String: String] = [:]) -> Loaded {
         Loaded("cluster: { zookeeper_nodes: [{ host: zk1 }] }\n" + text, environment: environment)
     }
 
-    /// A cluster with these nodes, written as flow mappings.
+    /// Loads a cluster with these nodes, written as flow mappings.
     static func withNodes(_ nodes: String..., list: String = "zookeeper_nodes", rest: String = "") -> Loaded {
         Loaded("cluster:\n  \(list):\n" + nodes.map { "    - \($0)\n" }.joined() + rest)
     }
 
-    /// What is wrong, as `RB0534 selfheal.yaml:3`.
+    /// The diagnostics, formatted as `RB0534 selfheal.yaml:3`.
     var found: [String] {
         self.diagnostics.map { "\($0.code) \($0.span.path)\($0.span.isWholeFile ? "" : ":\($0.span.start.line)")" }
     }

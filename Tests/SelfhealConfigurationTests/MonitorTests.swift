@@ -9,7 +9,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// `monitors:` of nodes and of all.
+/// Tests `monitors:`, both per node and as a shared default.
 @Suite struct MonitorTests {
     private static let cluster = """
         cluster:
@@ -47,14 +47,14 @@ import Testing
         #expect(general["kafka1"]?.map(\.name) == ["socket", "mail"])
         #expect(general["kafka1"]?.first?.probe == .tcp(port: "broker"))
         #expect(general["kafka1"]?.last?.every == .seconds(2))
-        // The timeout for all does not fit into two seconds.
+        // The shared timeout does not fit into two seconds.
         #expect(general["kafka1"]?.last?.timeout == Milliseconds(1_600))
         #expect(general["kafka2"]?.map(\.name) == ["http"])
         #expect(general["zk1"]?.map(\.name) == ["socket", "tls"])
         #expect(general["zk1"]?.first?.probe == .zookeeper(ask: [.srvr]))
         #expect(general["zk1"]?.last?.isOptional == true)
         #expect(general["zk1"]?.last?.timeout == .seconds(3))
-        // Nobody can tell how to look at a node without a port.
+        // A node without a port has no default monitor.
         #expect(general["jump"]?.isEmpty == true)
         let usual = try Self.monitors("")
         #expect(usual["kafka1"] == [NodeMonitor(probe: .tcp(port: "broker"))])
@@ -92,7 +92,7 @@ import Testing
         let loaded = Loaded(text, environment: ["HOST": "10.96.0.1"])
         #expect(loaded.diagnostics == [])
         let inventory = try #require(loaded.configuration).inventory
-        // Where the token is to be had is all that is known of it, and that it is not there yet is no mistake of this file.
+        // Only the token's location is known, and a missing token file is not a configuration error.
         let access = KubernetesAccess(
             url: "https://10.96.0.1:443",
             token: .file("/etc/selfheal/token"),

@@ -66,8 +66,8 @@ import Testing
         #expect(loaded.diagnostics == [])
     }
 
-    // Goal: what people already have loads, as far as it means something here.
-    // Method: a configuration of an earlier tool, whole.
+    // Existing configurations load, as far as their keys apply here. The test uses a complete configuration of an
+    // earlier tool.
     @Test func `a configuration of an earlier tool loads with warnings alone`() throws {
         let loaded = Loaded(
             """

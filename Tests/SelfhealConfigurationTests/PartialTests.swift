@@ -4,7 +4,7 @@
 import SelfhealConfiguration
 import Testing
 
-/// What is left of a configuration with mistakes, for who needs the store alone.
+/// Tests the usable part of an invalid configuration, for commands that need only the store.
 @Suite struct PartialTests {
     @Test(arguments: [
         "monitoring: { intervall: 5s }\nstore: { folder: /srv/store }",

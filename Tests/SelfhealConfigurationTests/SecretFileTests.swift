@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// `${file:PATH}`.
+/// Tests `${file:PATH}`.
 @Suite struct SecretFileTests {
     private static let channel = """
         cluster: { zookeeper_nodes: [{ host: zk1 }] }

@@ -8,7 +8,7 @@ import RunbookSource
 import SelfhealConfiguration
 import Testing
 
-/// `--set key.path=value`.
+/// Tests `--set key.path=value`.
 @Suite struct SettingTests {
     private static let text = """
         cluster: { zookeeper_nodes: [{ name: zk1.east, host: zk1 }, { host: zk2, voter: false }] }
@@ -58,7 +58,7 @@ import Testing
     func `a mistake is named at its place on the command line`(setting: String, code: UInt16, column: Int) {
         let loaded = Self.load("watch.cooldown=1m", setting)
         if code == 12 {
-            // What libyaml says of an open bracket is its own affair; that it is said here is ours.
+            // The message for an open bracket comes from libyaml, so only check that an error is reported.
             #expect(loaded.diagnostics.hasErrors)
         } else {
             #expect(loaded.diagnostics.map(\.code.number) == [code])

@@ -10,7 +10,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// `monitoring:` and `watch:`.
+/// Tests `monitoring:` and `watch:`.
 @Suite struct WatchTests {
     private static let people = "people: [{ name: ada, roles: [on_call] }]\n"
     private static let channels = "notifications: { channels: { oncall: { kind: console } } }\n"
@@ -146,7 +146,7 @@ import Testing
         #expect(http.webhooks == [HTTPSettings.Webhook(name: "told", key: .signature(Secret("fedcba9876543210")))])
         #expect(!"\(http)".contains("0123"))
         #expect(Loaded.withCluster("").configuration?.http == nil)
-        // Who wants metrics does not let anybody start runbooks.
+        // Enabling metrics does not enable the endpoints that start runbooks.
         let metrics = Loaded.withCluster("http: { listen: \"127.0.0.1:9480\" }").configuration?.http
         #expect(metrics != nil && metrics?.alertmanager == nil)
         let open = Loaded.withCluster("http: { listen: \"127.0.0.1:9480\", alertmanager: { open: true } }")

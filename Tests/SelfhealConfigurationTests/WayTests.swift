@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import TestSupport
 import Testing
 
-/// Ways to hosts, and what a login proves itself with.
+/// Tests connection methods and login credentials.
 @Suite struct WayTests {
     private static func loaded(_ nodes: String, ssh: String = "", environment: [String: String] = [:]) -> Loaded {
         Loaded(

@@ -14,7 +14,7 @@ import SelfhealEngine
 import SocketAPI
 import Testing
 
-/// Runs that people ask a daemon for, over its socket.
+/// Tests manual runs that are submitted to a daemon over its socket.
 @Suite struct ByHandTests {
     private static let slow = """
         runbook: slow
@@ -43,7 +43,7 @@ import Testing
         var news: [RunProgress] = []
         let isThere = try await line.follow(.carryOut(order)) { item in
             news.append(item)
-            // A run that waits for people is looked away from.
+            // Detach from a run that waits for approval.
             guard case .happened(let kind, _, _) = item, text == Self.slow else {
                 return true
             }

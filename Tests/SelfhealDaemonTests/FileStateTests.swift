@@ -8,7 +8,7 @@ import Testing
 @Suite struct FileStateTests {
     @Test func `one edit is read once, when it is whole`() {
         var files = FileState("a\t1\nb\t1")
-        // It is written in two steps.
+        // The file is written in two steps.
         let states = ["a\t1\nb\t1", "a\t2\nb\t1", "a\t3\nb\t1", "a\t3\nb\t1"]
         let answers = states.map { files.hasSettled($0) }
         #expect(answers == [false, false, false, true])

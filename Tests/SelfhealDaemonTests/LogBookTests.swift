@@ -64,7 +64,7 @@ import Testing
             written.add(entries)
         }
         book.add(Self.entry(0))
-        // The first is being written, or still in line; of the others there is room for ten at most.
+        // The first entry is being written or is still queued, and at most ten of the others fit.
         for number in 1...100 {
             book.add(Self.entry(number))
         }

@@ -49,7 +49,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    /// Holds every alert back.
+    /// A maintenance window that suppresses every alert.
     private static let maintenance = "maintenance: [{ from: 2020-01-01 00:00, to: 2099-01-01 00:00 }]"
 
     @Test func `a group larger than one transaction and than 1 MiB is taken`() async throws {

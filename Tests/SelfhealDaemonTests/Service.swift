@@ -16,7 +16,7 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// A daemon in this process, over a store of its own and on a port that the system chose.
+/// An in-process daemon with its own store, on a port that the system chose.
 final class Service: Sendable {
     struct NotHappened: Error, CustomStringConvertible {
         let description: String
@@ -35,7 +35,7 @@ final class Service: Sendable {
     let port: Int
     private let task: Task<Void, any Error>
     private let journal: Journal
-    /// What the daemon reads when it is told that something changed.
+    /// The input that the daemon reads on its next reload.
     private let next: Next
 
     private final class Next: Sendable {
@@ -44,7 +44,7 @@ final class Service: Sendable {
         )
     }
 
-    /// Has the daemon read this in place of its files.
+    /// Makes the daemon reload from this closure instead of its files.
     func change(_ load: @escaping @Sendable () throws -> (SelfhealConfiguration, [Daemon.Runbook])) {
         self.next.value.withLock { $0 = ($0.state + 1, load) }
     }
@@ -96,7 +96,7 @@ final class Service: Sendable {
         return configuration
     }
 
-    /// Writes what the alert is about into a ledger, one line for each time that it runs.
+    /// Returns a runbook that appends the alert's subject to a ledger, one line per run.
     static func runbook(
         _ folder: String,
         named name: String = "write_down",
@@ -200,14 +200,14 @@ final class Service: Sendable {
         self.journal.lines.withLock { $0 }
     }
 
-    /// Waits for an entry of this kind.
+    /// Waits for a log entry with this event name.
     func logs(_ event: String) async throws -> String {
         try await Self.wait("logs \(event)") {
             self.journal.lines.withLock { lines in lines.first { $0.event == event }?.message }
         }
     }
 
-    /// Looks again until it is so; fails after far longer than it should take.
+    /// Polls until the body returns a value, and fails after a generous timeout.
     static func wait<Value>(_ what: String, _ body: () async throws -> Value?) async throws -> Value {
         let end = ContinuousClock.now + .seconds(120)
         while ContinuousClock.now < end {
@@ -220,7 +220,9 @@ final class Service: Sendable {
         throw NotHappened(description: "it never was so that it \(what)")
     }
 
-    /// Ends the daemon when every run that began has ended: a real one is ended by a signal, which no command in flight hears of.
+    /// Stops the daemon once all its runs have ended.
+    ///
+    /// A real daemon is stopped by a signal, which in-flight commands do not receive.
     func stop() async throws {
         _ = try await Self.wait("has ended its runs") { self.hasRunsUnderWay ? nil : true }
         self.task.cancel()

@@ -14,7 +14,7 @@ import Testing
 
 @testable import SelfhealDaemon
 
-/// The daemon as others see it over HTTP.
+/// Tests the daemon's HTTP interface.
 @Suite(.serialized) struct ServiceTests {
     private static func message(_ events: [String], status: String = "firing") -> String {
         let alerts = events.map { event in
@@ -66,8 +66,8 @@ import Testing
         #expect(pulse.admit(["quiet"]))
     }
 
-    // Goal: what was answered with 200 is acted upon by the next daemon, and not by both.
-    // Method: write alerts down as the first one does before it answers, and nothing else: that is what a kill leaves at the worst moment.
+    // An alert that was acknowledged with 200 is handled exactly once across a restart. The test only persists the
+    // alerts, as the first daemon does before responding, which is the state after a kill at the worst moment.
     @Test func `what one daemon took, the next one acts upon, once`() async throws {
         let folder = try Service.folder()
         let alerts = ["a", "b", "c"].map { event in
@@ -121,12 +121,12 @@ import Testing
         let right = ["Authorization": "Bearer \(Service.token)", "Idempotency-Key": "one"]
         #expect(try await post("/webhooks/told", right) == 200)
         #expect(try await post("/webhooks/told", right) == 200)
-        // The same delivery, whatever is in it.
+        // The same delivery is a duplicate, whatever its body.
         let other = #"{"event_id":"another"}"#
         let again = try await RawClient.post(port: service.port, "/webhooks/told", other, headers: right)
         #expect(again.text == "accepted 0, duplicate 1, resolved 0\n")
         try await Self.wait(for: ["w"], in: folder)
-        // So it is with its end, which would otherwise end what has begun since.
+        // A resolution is deduplicated too, or it would resolve an alert that has started since.
         let (end, key) = (#"{"event_id":"w","status":"resolved"}"#, right.merging(["Idempotency-Key": "two"]) { $1 })
         for over in [1, 0] {
             let answer = try await RawClient.post(port: service.port, "/webhooks/told", end, headers: key)
@@ -208,7 +208,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    /// What Prometheus' own tool has to say about a page.
+    /// Returns the output of `promtool` for a metrics page.
     private static func promtool(_ page: String) throws -> String {
         let (input, output) = (Pipe(), Pipe())
         let tool = Process()
@@ -221,7 +221,8 @@ import Testing
         try input.fileHandleForWriting.write(contentsOf: Data(page.utf8))
         try input.fileHandleForWriting.close()
         let text = try output.fileHandleForReading.readToEnd() ?? Data()
-        // It is silent when nothing is wrong. Its end is not waited for: who runs commands in this process hears of it before Foundation does.
+        // The tool prints nothing if the page is valid. Do not wait for its exit, because this process's command runner
+        // reaps it before Foundation does.
         return String(decoding: text, as: UTF8.self)
     }
 
@@ -237,7 +238,7 @@ import Testing
         }
         #expect(try await service.logs("configuration").contains("watched runbooks: other"))
         #expect(service.engine.configuration.watch.cooldown == .minutes(1))
-        // It is another runbook, so the same alert is new to it.
+        // The runbook is different, so the same alert is new to it.
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"]))
         try await Self.wait(for: ["a", "a"], in: folder)
         try await service.stop()
@@ -310,8 +311,8 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    // Goal: a time that came while no daemon ran is acted upon by the next one, once, and the run after it too.
-    // Method: leave behind a daemon that watched until an hour ago, with a runbook for every minute that catches up.
+    // A scheduled time that passed while no daemon ran is caught up exactly once, as is the following run. The test
+    // leaves the state of a daemon that stopped an hour ago, with a catch-up runbook scheduled every minute.
     @Test func `a time that was missed is caught up with once, whoever starts and ends`() async throws {
         let folder = try Service.folder()
         let engine = try Engine.open(try Service.configuration(folder))
@@ -321,7 +322,8 @@ import Testing
         for _ in 0..<2 {
             let service = try await Service(folder, triggers: "- { cron: \"0 0 1 1 *\", catch_up: once, cooldown: 0s }")
             try await Self.wait(for: ["none"], in: folder)
-            // Until it is on disk that somebody watches, the next one finds the same time again, and knows it.
+            // Until the monitoring checkpoint is persisted, the next daemon finds the same time again and deduplicates
+            // it.
             try await service.stop()
         }
         #expect(Service.ledger(folder) == ["none"])

@@ -12,9 +12,9 @@ import Testing
 
 @testable import SelfhealDaemon
 
-/// Monitors that ask the same.
+/// Tests monitors that send identical probes.
 @Suite struct SharedAnswerTests {
-    /// Counts what it is asked, and answers when it is told to.
+    /// Counts its probes, and answers when released.
     private final class Oracle: ProbeRunner {
         private struct State {
             var asked: [ProbeRequest] = []

@@ -12,9 +12,9 @@ import Testing
 
 @testable import SelfhealDaemon
 
-/// What the daemon does by the way: looking by several monitors, and forgetting old runs.
+/// Tests the daemon's background work: probing with several monitors, and pruning old runs.
 @Suite(.serialized) struct TidyingTests {
-    /// A run that ended in 1970, or one that never did.
+    /// Returns a run that ended in 1970, or one that never ended.
     private static func run(_ id: String, hasEnded: Bool) -> RunRow {
         RunRow(
             summary: RunSummary(
@@ -88,7 +88,7 @@ import Testing
             ]
             return (configuration, [try Service.runbook(folder)])
         }
-        // It was refused before, and is down for another reason now; the metrics know both ways.
+        // The node was refused before and is now down for another reason. The metrics cover both monitors.
         let metrics = try await Service.wait("has looked both ways") {
             let text = try await RawClient.get(port: service.port, "/metrics").text
             let isAnswered = ["socket", "page"].allSatisfy { method in

@@ -12,7 +12,7 @@ import SelfhealEngine
 import SocketAPI
 import Testing
 
-/// Runs that begin with the question whether they may, and lock nothing before they do.
+/// Tests runs that start with an entry gate, and take no locks before it is approved.
 @Suite struct AskedRunTests {
     private static let locking = Fixture.here.replacing("steps:", with: "locks: [cluster]\nsteps:")
 
@@ -49,7 +49,7 @@ import Testing
         return driving
     }
 
-    // Goal: a slow answer holds up nobody, and two runs that lock the same never act at the same time.
+    // A slow approval blocks no other run, and two runs with the same lock never act concurrently.
     @Test func `a run that waits for its first answer locks nobody out`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)

@@ -12,7 +12,7 @@ import SelfhealEngine
 import SocketAPI
 import Testing
 
-/// An operator's cancel, in each state that a run can be in, with real processes on this machine.
+/// Tests cancelling a run in each of its states, with real local processes.
 @Suite struct CancelTests {
     private static let head = """
         runbook: stay

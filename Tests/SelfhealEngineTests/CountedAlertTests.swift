@@ -13,7 +13,8 @@ import Testing
 @testable import SelfhealEngine
 
 @Suite struct CountedAlertTests {
-    // Goal: a count that was full has begun anew, which only the alerts before its window can tell the next daemon.
+    // A counter that reached its threshold has restarted, which the next daemon can determine only from the alerts
+    // before its window.
     @Test(arguments: [(", times: 3 per 1m", 1), (", unless: { alert: Up, within: 1m }", 0)])
     func `old alerts are gone through again where they are counted`(trigger: String, count: Int) async throws {
         let plan = try PlanFixture.plan(

@@ -14,7 +14,7 @@ import SelfhealEngine
 import SocketAPI
 import Testing
 
-/// The engine over a real store, with commands on this machine.
+/// Tests the engine with a real store and local commands.
 @Suite struct EngineTests {
     private func binding(_ text: String, _ fixture: Fixture, run: RunID = "run-1") throws -> RunBinding {
         RunBinding(
@@ -91,8 +91,8 @@ import Testing
         #expect(late == .refused("run run-1 has ended: cancelled"))
     }
 
-    // Goal: one damaged journal stops its own run and no other.
-    // Method: a run that holds a lock rests; a record that means nothing is written behind its others; the next engine takes it up.
+    // A damaged journal stops only its own run. The test appends an invalid record to an interrupted run that holds a
+    // lock, and lets the next engine resume it.
     @Test func `a run whose journal is damaged holds no lock any more`() async throws {
         let fixture = Fixture()
         let first = try Engine.open(fixture.configuration)
@@ -131,7 +131,7 @@ import Testing
         await engine.close()
     }
 
-    // Goal: two runs that lock the same never act at the same time, whichever engine drives them.
+    // Two runs with the same lock never act concurrently, whichever engine drives them.
     @Test func `a run waits for what another one locks, and is refused when that takes too long`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
@@ -203,7 +203,7 @@ import Testing
             _ = try await engine.drive("run-1", observer: RecordingObserver())
         }
         #expect(error?.message.contains("'token': \(path) cannot be read") == true)
-        // A pipe that nobody writes to must hold up nobody.
+        // A pipe without a writer must not block the engine.
         #expect(mkfifo(path, 0o600) == 0)
         let pipe = await #expect(throws: EngineError.self) {
             _ = try await engine.drive("run-1", observer: RecordingObserver())

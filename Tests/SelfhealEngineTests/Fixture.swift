@@ -13,7 +13,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
-/// A store's folder for one test, with who may speak to it.
+/// A store directory for one test, with its configured users.
 final class Fixture {
     let folder = "/tmp/selfheal-engine-\(UUID().uuidString.prefix(8))"
     let configuration: SelfhealConfiguration
@@ -66,7 +66,7 @@ final class Fixture {
         """
 }
 
-/// A run in memory, as the engine would drive it.
+/// An in-memory run, driven as the engine would drive it.
 final class RunInMemory: ReachableRun {
     let id: RunID = "run-1"
     private let state: Mutex<RunMachine>

@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Testing
 
-/// What becomes of a configuration that has lost many of its nodes.
+/// Tests a configuration that has lost many of its nodes.
 @Suite struct InventoryMemoryTests {
     @Test func `the loss of many nodes freezes everything once, also when it is seen by the next engine`() async throws
     {

@@ -19,7 +19,7 @@ import Synchronization
 import SystemIO
 import Testing
 
-/// What a run left in doubt outlives it: in the list of runs, for who settles it, and for the next run.
+/// Tests that commands in doubt outlive their run, in the run list, for settling and for the next run.
 @Suite struct LeftInDoubtTests {
     private func binding(_ fixture: Fixture, run: RunID) throws -> RunBinding {
         RunBinding(
@@ -31,7 +31,7 @@ import Testing
         )
     }
 
-    /// A store in which a run was cancelled while nobody could tell what became of its command.
+    /// Creates a store with a run that was cancelled while its command's outcome was unknown.
     private func leave(in fixture: Fixture) async throws {
         let binding = try self.binding(fixture, run: "run-1")
         let engine = try Engine.open(fixture.configuration)

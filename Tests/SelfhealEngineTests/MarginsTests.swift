@@ -11,12 +11,12 @@ import Testing
 
 @testable import SelfhealEngine
 
-/// No act of ours takes away a quorum, whatever a runbook says.
+/// Tests that no action breaks a quorum, whatever the runbook says.
 @Suite struct MarginsTests {
-    /// Members that answer as they are told.
+    /// Members with scripted probe answers.
     private struct ProbeSources: ProbeRunner {
         let serving: [NodeName: Bool]
-        /// What they say when they are asked themselves.
+        /// The members' answers when they are probed directly.
         var own: [NodeName: Bool] = [:]
 
         func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    /// Answers once it is told to.
+    /// A command runner that responds when released.
     private final class Hand: CommandRunner {
         let began = AsyncStream<NodeName>.makeStream()
         let end = AsyncStream<Void>.makeStream()
@@ -195,9 +195,9 @@ import Testing
         #expect(await first.ending == Self.done)
     }
 
-    // MARK: What starts by itself
+    // MARK: Automatic runs
 
-    /// Sends a stop to the first of some brokers that nobody asked for.
+    /// Sends a stop from an automatic run to the first of several brokers.
     private func stop(
         _ effect: String = "stops",
         seeing serving: [NodeName: Bool],
@@ -223,7 +223,7 @@ import Testing
         #expect(
             reason.hasPrefix("without zk1, 3 of 3 nodes in its peer group would be down or unknown")
         )
-        // One that does not serve takes nothing along, and a person answers for what a person asked for.
+        // Stopping a node that does not serve has no impact, and an operator is responsible for a manual run.
         #expect(try await self.stop(seeing: ["zk1": false, "zk2": false, "zk3": false], of: 3) == Self.done)
         #expect(try await self.stop(seeing: ["zk1": true], of: 3, threshold: nil) == Self.done)
         #expect(
@@ -232,8 +232,8 @@ import Testing
         )
     }
 
-    // Goal: no batch, however large, takes down all of a kind by itself.
-    // Method: three brokers are stopped one right after the other, and each goes on answering for a moment.
+    // No automatic batch, however large, takes down a whole peer group. Three brokers are stopped in quick succession,
+    // and each keeps answering for a moment.
     @Test func `of three brokers one is stopped`() async throws {
         var inventory = Self.members(3, role: "kafka_broker")
         for index in inventory.nodes.indices {
@@ -253,7 +253,7 @@ import Testing
             sent.append(await commands.run(stop.sent(to: node.name), on: node) { _ in }.ending == Self.done)
         }
         #expect(sent == [true, false, false])
-        // One that is started again is there again.
+        // A broker that is started again counts as available.
         _ = await commands.run(try Self.act("starts", on: inventory), on: inventory["zk1"]) { _ in }
         #expect(await commands.run(stop.sent(to: "zk2"), on: inventory["zk2"]) { _ in }.ending == Self.done)
     }
@@ -316,7 +316,7 @@ import Testing
         let eyes = ProbeSources(serving: ["zk1": true, "zk2": true])
         let margins = try Self.guardRails(eyes, inventory)
         #expect(await margins.send(act) { CommandReport(Self.done) }.wasNeverSent)
-        // To ask after it is to send it.
+        // Querying a request's outcome would resend it.
         let ending = await GuardedRequests(base: Server(), guardRails: margins).inquire(act).ending
         #expect({ if case .inDoubt = ending { true } else { false } }())
     }

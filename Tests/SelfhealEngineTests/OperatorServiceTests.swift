@@ -10,7 +10,7 @@ import SelfhealEngine
 import SystemIO
 import Testing
 
-/// Who may say what, and what they are told.
+/// Tests the authorization of operator requests, and their responses.
 @Suite struct OperatorServiceTests {
     private let clock = ManualClock(SystemWallClock().now)
 

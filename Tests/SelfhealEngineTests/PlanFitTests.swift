@@ -9,7 +9,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Testing
 
-/// What a runbook asks for and a configuration does not have.
+/// Tests the preflight checks for anything that a runbook needs and a configuration lacks.
 @Suite struct PlanFitTests {
     private static let people = [
         Person(name: "ada", unixUser: "ada", roles: ["sre"]), Person(name: "lin", roles: ["sre"]),

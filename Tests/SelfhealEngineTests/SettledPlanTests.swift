@@ -12,7 +12,7 @@ import SelfhealEngine
 import TestSupport
 import Testing
 
-/// A runbook with the settings that a configuration gives it.
+/// Tests a runbook with the configuration's settings applied.
 @Suite struct SettledPlanTests {
     private static let text = """
         runbook: mend

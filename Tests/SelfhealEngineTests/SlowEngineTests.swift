@@ -10,11 +10,11 @@ import SocketAPI
 import Synchronization
 import Testing
 
-/// What people are told while an engine takes its time to answer, and when it does not answer at all.
+/// Tests the messages that operators get when an engine responds slowly or not at all.
 @Suite struct SlowEngineTests {
     private static let cancel = OperatorRequest.cancel(run: "run-1", because: "")
 
-    /// Something that listens where the engine of a store would, and answers when it is let go.
+    /// Starts a server on the engine's control socket that responds when released.
     private func listen(in fixture: Fixture, until letGo: AsyncStream<Void>) async throws -> ControlServer {
         let engine = try Engine.open(fixture.configuration)
         await engine.close()
@@ -31,7 +31,7 @@ import Testing
         let (stuck, letGo) = AsyncStream.makeStream(of: Void.self)
         let server = try await self.listen(in: fixture, until: stuck)
         let told = Mutex<[String]>([])
-        // It answers only once its silence was spoken of.
+        // The server responds only after the delay has been reported.
         let line = OperatorClient(
             configuration: fixture.configuration,
             patience: .seconds(300),

@@ -12,7 +12,7 @@ import Testing
 
 @testable import SelfhealEngine
 
-/// What one run may change, counted where no runbook can switch it off.
+/// Tests the blast-radius limits, which no runbook can disable.
 @Suite struct TouchedTargetsTests {
     private static func binding(_ effect: String = "restarts") throws -> RunBinding {
         let plan = try PlanFixture.plan(
@@ -40,7 +40,7 @@ import Testing
         )
     }
 
-    /// Says that everything went well, and remembers whom it was sent to.
+    /// Reports success for every command, and records its target.
     private final class Recorder: CommandRunner {
         let sent = AsyncStream<NodeName>.makeStream()
 
@@ -99,7 +99,7 @@ import Testing
         return if case .notSent(let reason) = report.ending { reason } else { nil }
     }
 
-    /// Drives the run by hand, sending through the limits; returns what was sent and the events.
+    /// Drives the run manually through the limits, and returns the commands sent and the events.
     private func drive(
         _ binding: RunBinding,
         _ limits: BlastRadiusLimits,
@@ -209,8 +209,8 @@ import Testing
         }
     }
 
-    // Goal: a runbook cannot get around the limits by HTTP.
-    // Method: one request to a node by its host, one to a host that is no node, then one too many, and one that only reads.
+    // A runbook cannot bypass the limits with HTTP requests. The test sends one to a node's host, one to a host that is
+    // not a node, one over the limit, and one read-only request.
     @Test func `a request counts as a change of the host that it is sent to`() async throws {
         let plan = try PlanFixture.plan(
             """
@@ -270,7 +270,7 @@ import Testing
         }
     }
 
-    // MARK: All runs together
+    // MARK: Shared limits
 
     private static let two = BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 2, window: .minutes(10)))
 

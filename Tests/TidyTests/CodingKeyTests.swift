@@ -12,7 +12,7 @@ import Testing
         let isEnum: Bool
         let name: String
         let conformances: [Substring]
-        /// Its own members, without indentation and modifiers.
+        /// The declaration's own members, without indentation and modifiers.
         let members: [String]
         let nested: [Declaration]
 

@@ -6,16 +6,17 @@ import RunbookCompiler
 import RunbookSource
 import Testing
 
-/// Agreements about diagnostics and about the runbooks that are shipped.
+/// Tests the conventions for diagnostics and for the shipped runbooks.
 @Suite struct DiagnosticTidyTests {
-    /// Numbers of codes as the source has them: `Code(207)`, `.error(207, …`, `code: 207`, or a case of the switch that picks one.
+    /// Finds the diagnostic codes in the source, written as `Code(207)`, `.error(207, …`, `code: 207`, or a case of a
+    /// switch that selects one.
     private static func codesInSource() throws -> [UInt16: String] {
         let forms = /(?:\bCode\(|\bself\.ssh\(\s*|\.(?:error|warning)\(\s*(?:code:\s*)?|\bcase \.\w+: )(\d{1,4})\b/
             .wordBoundaryKind(.simple)
         var codes: [UInt16: String] = [:]
         for file in try Repository.swiftFiles(under: "Sources")
         where file.text.contains("Code(") || file.path.contains("/Diagnostic+") {
-            // Exit statuses of the program are codes of another kind.
+            // Exit statuses are not diagnostic codes.
             for match in file.text.matches(of: forms) where !match.output.0.hasPrefix("ExitCode") {
                 if let number = UInt16(match.output.1), !file.text[..<match.range.lowerBound].hasSuffix("Exit") {
                     codes[number] = "\(file.path):\(file.number(of: match.range.lowerBound))"

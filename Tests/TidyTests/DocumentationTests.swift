@@ -7,9 +7,9 @@ import RunbookLanguage
 import RunbookSource
 import Testing
 
-/// Checks that what the documentation shows can be used as it stands.
+/// Checks that the examples in the documentation work as written.
 @Suite struct DocumentationTests {
-    /// A runbook that readers are shown, and where it stands.
+    /// A documented runbook and its location.
     struct ShownRunbook: Sendable, CustomTestStringConvertible {
         let path: String
         let text: String
@@ -49,7 +49,7 @@ import Testing
 }
 
 extension DocumentationTests.ShownRunbook {
-    /// Finds the runbooks that are shown on the same page, by their names, and those that lie in files.
+    /// A loader that finds runbooks on the same page by name, and runbooks in files.
     var loader: RunbookLoader {
         RunbookLoader { [path = self.path] called in
             let name = called.split(separator: "/").last.map { $0.replacing(".yaml", with: "") } ?? ""
@@ -62,7 +62,7 @@ extension DocumentationTests.ShownRunbook {
         }
     }
 
-    /// The runbooks in pages and those in files of their own.
+    /// Returns the runbooks in documentation pages and in separate files.
     static func all() throws -> [Self] {
         let blocks = try Checkout.pages().flatMap { self.blocks(of: try Checkout.text(of: $0), in: $0) }
         let files = try Checkout.files(in: "examples", ending: ".yaml").map {
@@ -71,7 +71,7 @@ extension DocumentationTests.ShownRunbook {
         return blocks + files.filter { $0.text.contains(/(?m)^runbook:/) }
     }
 
-    /// What stands between "```yaml" and "```" and begins with `runbook:`; line numbers are those of the page.
+    /// Returns the fenced YAML blocks that start with `runbook:`, with the page's line numbers.
     static func blocks(of page: String, in path: String) -> [Self] {
         var blocks: [Self] = []
         var block: [Substring]?
@@ -91,7 +91,7 @@ extension DocumentationTests.ShownRunbook {
     }
 }
 
-/// The files of this repository that readers are shown.
+/// The user-facing files of this repository.
 private enum Checkout {
     private static let root = URL(fileURLWithPath: #filePath)
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
@@ -109,7 +109,7 @@ private enum Checkout {
             .filter { $0.hasSuffix(ending) }.sorted().map { folder.isEmpty ? $0 : "\(folder)/\($0)" }
     }
 
-    /// Every page; those about diagnostics show runbooks that are wrong on purpose.
+    /// Returns every page except the diagnostic pages, whose runbooks are wrong on purpose.
     static func pages() throws -> [String] {
         try ["", "docs", "docs/language", "docs/decisions", "docs/reference", "docs/runbooks"].flatMap { folder in
             try self.files(in: folder, ending: ".md")

@@ -6,11 +6,11 @@ import Foundation
 /// The files of this repository, as text.
 enum Repository {
     struct File: Sendable {
-        /// From the root of the repository.
+        /// The path relative to the repository root.
         let path: String
         let text: String
 
-        /// Counted from one.
+        /// The lines, numbered from one.
         var lines: [(number: Int, text: Substring)] {
             self.text.split(separator: "\n", omittingEmptySubsequences: false).enumerated().map {
                 ($0.offset + 1, $0.element)
@@ -25,10 +25,10 @@ enum Repository {
     private static let root = URL(filePath: #filePath)
         .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
-    /// Folders whose files are not ours, or not text.
+    /// The directories with third-party or binary files.
     private static let passedOver: Set<String> = [".build", ".git", ".swiftpm", "build", "dist", "node_modules"]
 
-    /// The Swift files below a folder, in the order of their paths.
+    /// Returns the Swift files below a directory, sorted by path.
     static func swiftFiles(under folder: String) throws -> [File] {
         try self.paths(under: folder).filter { $0.hasSuffix(".swift") }.map { try self.file($0) }
     }
@@ -42,7 +42,7 @@ enum Repository {
         return try paths.map { try self.file($0) }
     }
 
-    /// All files that are text.
+    /// Returns all text files.
     static func textFiles() throws -> [File] {
         try self.paths(under: "").compactMap { path in
             let data = try Data(contentsOf: self.root.appending(path: path))
@@ -60,7 +60,7 @@ enum Repository {
 
     static func paths(under folder: String) throws -> [String] {
         var paths: [String] = []
-        // Release builds, fuzzers' and others have folders of their own: `.build-release`.
+        // Release, fuzzer and other builds have their own directories, such as `.build-release`.
         for name in try self.names(in: folder) where !self.passedOver.contains(name) && !name.hasPrefix(".build-") {
             let path = folder.isEmpty ? name : "\(folder)/\(name)"
             let attributes = try FileManager.default.attributesOfItem(atPath: self.root.appending(path: path).path())

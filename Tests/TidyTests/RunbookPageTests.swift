@@ -6,7 +6,7 @@ import RunbookSource
 import RunbookYAML
 import Testing
 
-/// Every runbook that is shipped has a page, and the page knows its parameters, its roles and its services.
+/// Tests that every shipped runbook has a page that documents its parameters, roles and services.
 @Suite struct RunbookPageTests {
     static let names =
         (try? Repository.names(in: "runbooks"))?.filter {

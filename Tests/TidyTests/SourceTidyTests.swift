@@ -4,7 +4,7 @@
 import Foundation
 import Testing
 
-/// Agreements about the source, as failures with a useful sentence.
+/// Tests the source conventions, with a helpful message for each violation.
 @Suite struct SourceTidyTests {
     static let pure = [
         "RunVocabulary", "RunbookSource", "CELExpressions", "CronCalendar", "RunPlan", "RunbookLanguage",
@@ -83,7 +83,9 @@ import Testing
         }
     }
 
-    /// A longer file hides what it decides; it is split by what it decides, not by kind of declaration.
+    /// The maximum number of lines in a file.
+    ///
+    /// Split a longer file by responsibility, not by kind of declaration.
     private static let lineLimit = 800
 
     @Test func `no file is too long to be read`() throws {
@@ -95,7 +97,7 @@ import Testing
     }
 
     @Test func `nothing is left to be done in a comment`() throws {
-        // In two parts, so that this file does not find itself.
+        // Split the words, so that this file does not match itself.
         let words = ["TO" + "DO", "FIX" + "ME"]
         for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
             for file in try Repository.swiftFiles(under: folder) {
@@ -114,7 +116,7 @@ import Testing
         }
     }
 
-    // A file that names a folder of one machine works on that machine alone.
+    // A file that names a machine-specific directory works only on that machine.
     @Test func `no file speaks of the place it was written at`() throws {
         let places = ["/wo" + "rk/", "/fa" + "rm/", "swift-" + "packages"]
         for file in try Repository.textFiles() {

@@ -3,9 +3,9 @@
 
 import RunVocabulary
 
-/// Reads what libcurl tells of a certificate.
+/// Parses the certificate information that libcurl reports.
 enum CertificateText {
-    /// Most characters of one text.
+    /// The maximum length of one text, in characters.
     private static let lengthLimit = 300
     static func peer(_ lines: [String]) -> TLSHandshake.Peer {
         var peer = TLSHandshake.Peer()
@@ -24,7 +24,9 @@ enum CertificateText {
         return peer
     }
 
-    /// `DNS:kafka1.example, IP Address:10.0.0.1`; mail addresses and the like are no hosts.
+    /// Returns the hosts in a list such as `DNS:kafka1.example, IP Address:10.0.0.1`.
+    ///
+    /// Other entries, such as mail addresses, are ignored.
     private static func names(_ text: Substring) -> [String] {
         var names: [String] = []
         for part in text.split(separator: ",", maxSplits: 4 * TLSHandshake.nameLimit) {
@@ -36,7 +38,7 @@ enum CertificateText {
         return names
     }
 
-    /// Seconds since 1970 of `Nov  1 09:08:07 2026 GMT`; nothing for what is no such date.
+    /// Returns the Unix time of a date such as `Nov  1 09:08:07 2026 GMT`, or `nil` if it is malformed.
     static func seconds(_ text: Substring) -> Int64? {
         let parts = text.split(separator: " ")
         guard parts.count == 5, parts[4] == "GMT",
@@ -53,7 +55,7 @@ enum CertificateText {
     static func cleaned(_ text: some StringProtocol) -> String {
         let scalars = text.unicodeScalars.filter { scalar in
             switch scalar.properties.generalCategory {
-            // Nor may a text turn the writing of the line that it stands in.
+            // Format characters could also reverse the text direction of the surrounding line.
             case .control, .format, .lineSeparator, .paragraphSeparator: false
             default: true
             }

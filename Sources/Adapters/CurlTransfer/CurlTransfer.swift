@@ -3,21 +3,25 @@
 
 internal import CLibcurl
 
-/// Sends HTTP requests and mails through libcurl.
+/// Sends HTTP requests and mail through libcurl.
 ///
-/// Its own threads do all the work, so that nothing here ever blocks a task: one for all of HTTP, and one for each mail
-/// under way (see ``MailDispatcher``).
+/// Dedicated threads do the work, so no task is ever blocked: one thread for all HTTP, and one for each mail in
+/// progress (see ``MailDispatcher``).
 ///
-/// Cancelling the calling task returns to it at once; the connection is closed right after. Call ``shutdown()`` before
-/// the process exits.
+/// A cancelled call returns immediately, and its connection is closed right after. Call ``shutdown()`` before the
+/// process exits.
 package final class CurlTransfer: Sendable {
-    /// How much happens at once, and how much may wait.
+    /// The concurrency and queue limits.
     package struct Limits: Hashable, Sendable {
-        /// Requests under way at the same time.
+        /// The maximum number of concurrent requests.
         package var concurrency: Int
-        /// Requests waiting for a place; the next one is refused as ``TransferError/Code/overloaded``.
+        /// The maximum number of queued requests.
+        ///
+        /// Further ones fail with ``TransferError/Code/overloaded``.
         package var waiting: Int
-        /// Mails under way at the same time; the next one is refused likewise.
+        /// The maximum number of concurrent mails.
+        ///
+        /// Further ones fail in the same way.
         package var mails: Int
 
         package init(concurrency: Int = 256, waiting: Int = 4096, mails: Int = 64) {
@@ -42,9 +46,9 @@ package final class CurlTransfer: Sendable {
         self.mail.stop()
     }
 
-    /// Ends every transfer as cancelled and returns once every thread has let go of libcurl.
+    /// Cancels every transfer, and returns once no thread uses libcurl any more.
     ///
-    /// May be called more than once. Later transfers are refused.
+    /// It may be called more than once. Later transfers are refused.
     package func shutdown() async {
         self.web.stop()
         self.mail.stop()
@@ -52,10 +56,10 @@ package final class CurlTransfer: Sendable {
         await self.mail.waitUntilStopped()
     }
 
-    /// Sends one request and returns whatever the server answers, any status included.
+    /// Sends one request and returns the response, whatever its status.
     ///
-    /// A request that is not safe to repeat always gets a connection of its own: on a reused one libcurl would quietly
-    /// send it again if the server hung up without a word.
+    /// A request that is not safe to repeat always gets a new connection, because libcurl silently resends a request if
+    /// a reused connection closes without a response.
     package func perform(_ request: HTTPRequest) async throws(TransferError) -> HTTPResponse {
         let target = try request.target()
         let transfer = Transfer(.request(request), to: target, timeout: request.timeout)
@@ -68,9 +72,10 @@ package final class CurlTransfer: Sendable {
         )
     }
 
-    /// Shakes hands with a server, and says whose certificate it showed and whether that is vouched for.
+    /// Performs a TLS handshake, and reports the server's certificate and whether it is trusted.
     ///
-    /// A certificate that nobody vouches for takes a second handshake, as the first one ends before it can be read.
+    /// An untrusted certificate needs a second handshake, because the first one fails before the certificate can be
+    /// read.
     package func shakeHands(_ handshake: TLSHandshake) async throws(TransferError) -> TLSHandshake.Outcome {
         let end = ContinuousClock.now + handshake.timeout
         let first = try await self.shakeHands(handshake, proving: true)
@@ -104,9 +109,9 @@ package final class CurlTransfer: Sendable {
         return try outcome.get()
     }
 
-    /// Hands one mail to its server and returns what the server said when it took responsibility.
+    /// Submits one mail and returns the server's acceptance.
     ///
-    /// Succeeds if at least one recipient was accepted; the receipt names the others.
+    /// It succeeds if at least one recipient was accepted. The receipt lists the refused ones.
     package func send(_ mail: MailEnvelope) async throws(TransferError) -> MailReceipt {
         let transfer = Transfer(.mail(mail), to: try mail.target(), timeout: mail.timeout)
         let answer = try await self.finishMail(transfer)

@@ -11,23 +11,23 @@ extension EasyHandle {
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_WRITEDATA, context))
         unsafe self.check(clibcurl_set_bytes_callback(self.pointer, CURLOPT_HEADERFUNCTION, receiveHeader))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_HEADERDATA, context))
-        // Always set: libcurl's own would read our standard input.
+        // Always set this callback, because libcurl's default reads our standard input.
         unsafe self.check(clibcurl_set_bytes_callback(self.pointer, CURLOPT_READFUNCTION, provideBody))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_READDATA, context))
         unsafe self.check(clibcurl_set_open_socket_callback(self.pointer, openSocket))
     }
 
-    /// Has libcurl ask before each request leaves, when its connection stands.
+    /// Installs a callback that runs once the connection is established, before each request is sent.
     func askBeforeSending() {
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe self.check(clibcurl_set_prereq_callback(self.pointer, beforeSending))
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_PREREQDATA, context))
     }
 
-    /// Makes the transfer the owner of its sockets, and asked at least once a second whether to go on.
+    /// Makes the transfer own its sockets, and checks at least once a second whether to abort it.
     ///
-    /// Only for a handle that is driven to its end by the thread that holds the transfer: a connection that is kept for
-    /// later outlives its transfer, and its socket would be closed through a stale pointer.
+    /// Use this only if the thread that holds the transfer drives the handle to completion. A cached connection
+    /// outlives its transfer, and its socket would be closed through a dangling pointer.
     func letTransferOwnSockets(_ transfer: Transfer) {
         let context = unsafe Unmanaged.passUnretained(transfer).toOpaque()
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_OPENSOCKETDATA, context))
@@ -39,7 +39,7 @@ extension EasyHandle {
     }
 }
 
-// What arrives and leaves while the transfer is under way.
+// Callbacks for the data that is received and sent during a transfer.
 extension EasyHandle {
     fileprivate func takeBody(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard self.received.body.count + bytes.count <= self.received.bodyLimit else {
@@ -72,7 +72,7 @@ extension EasyHandle {
 
     fileprivate func give(_ room: UnsafeMutableRawBufferPointer) -> Int {
         let count = min(room.count, self.unsent.count)
-        // With its last bytes a mail can become the server's, whatever we hear of it.
+        // Once the last bytes are sent, the server may accept the mail even if we get no reply.
         if count == self.unsent.count, self.transfer?.beginSending() != true { return Int(CURL_READFUNC_ABORT) }
         unsafe room.copyBytes(from: self.unsent.prefix(count))
         self.unsent.removeFirst(count)
@@ -84,7 +84,7 @@ extension EasyHandle {
     }
 
     private func takeHeader(_ line: String) {
-        // Each answer of a series begins anew; the last one counts (an interim 100 comes first).
+        // Keep only the headers of the last response. An interim 100 response may precede it.
         if line.hasPrefix("HTTP/") { return self.received.headers.removeAll() }
         guard let header = HTTPHeader(line: line) else { return }
         self.received.headers.append(header)
@@ -93,14 +93,14 @@ extension EasyHandle {
     private func takeReply(_ line: String) {
         guard let reply = self.received.dialogue.take(line) else { return }
         let verdict = self.received.dialogue.verdict
-        // The goodbye follows a refusal or the final yes, and a second is enough for it.
+        // Only QUIT follows a refusal or the final acceptance, and one second is enough for it.
         self.set(CURLOPT_SERVER_RESPONSE_TIMEOUT, reply.code >= 400 || verdict != nil ? 1 : Self.mailReplySeconds)
-        // Nor need our caller wait for it.
+        // The caller does not need to wait for QUIT.
         if verdict?.code == Self.mailTaken { self.transfer?.settle(.success(self.answer)) }
     }
 }
 
-/// Lends the bytes of a callback to the handle, and answers in libcurl's terms: all of them, or none.
+/// Passes a callback's bytes to the handle, and tells libcurl that either all or none were consumed.
 private func receiveBody(
     _ bytes: UnsafeMutablePointer<CChar>?,
     _ size: Int,
@@ -146,7 +146,9 @@ private func beforeSending(
     return handle.beginSending() ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT
 }
 
-/// Opens a socket that the programs we start do not inherit; for a mail, the transfer keeps an eye on it.
+/// Opens a close-on-exec socket.
+///
+/// For a mail, the socket is registered with the transfer.
 private func openSocket(
     _ context: UnsafeMutableRawPointer?,
     _: curlsocktype,
@@ -163,7 +165,7 @@ private func closeSocket(_ context: UnsafeMutableRawPointer?, _ socket: curl_soc
     return unsafe Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue().sockets.close(socket)
 }
 
-/// Zero to go on.
+/// Returns zero to continue the transfer.
 private func goOn(
     _ context: UnsafeMutableRawPointer?,
     _: curl_off_t,
@@ -174,7 +176,7 @@ private func goOn(
     guard let context = unsafe context else { return 1 }
     let transfer = unsafe Unmanaged<Transfer>.fromOpaque(context).takeUnretainedValue()
     guard transfer.isAbandoned || transfer.isOverdue else { return 0 }
-    // Without this libcurl would say goodbye, and wait for the answer of a server that was just too slow.
+    // Otherwise libcurl would send QUIT and wait again for a server that has just timed out.
     transfer.sockets.hangUp()
     return 1
 }

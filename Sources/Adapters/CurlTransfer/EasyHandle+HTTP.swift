@@ -22,7 +22,7 @@ extension EasyHandle {
         self.received.bodyLimit = request.responseLimit
         self.received.truncatesBody = request.truncatesResponse
         self.askBeforeSending()
-        // On a reused connection that dies silently libcurl repeats the request, whatever its method.
+        // If a reused connection dies silently, libcurl repeats the request regardless of its method.
         if !request.isSafe { self.set(CURLOPT_FRESH_CONNECT, 1) }
         if request.isConnectOnly {
             for option in [CURLOPT_CONNECT_ONLY, CURLOPT_HTTPPROXYTUNNEL, CURLOPT_FORBID_REUSE] { self.set(option, 1) }
@@ -34,7 +34,7 @@ extension EasyHandle {
         case (_, let body?):
             self.setBody(body)
         case ("POST", nil), ("PUT", nil), ("PATCH", nil):
-            // Servers expect a length of zero from these rather than none.
+            // Servers expect `Content-Length: 0` for these methods.
             self.setBody([])
         case (_, nil):
             self.set(CURLOPT_HTTPGET, 1)
@@ -45,15 +45,17 @@ extension EasyHandle {
 }
 
 extension HTTPRequest {
-    /// Most header lines of one request.
+    /// The maximum number of request headers.
     static let headerCountLimit = 100
 
-    /// Throws what sending would throw at once, so that a mistake is found when configuration is read.
+    /// Validates the request without sending it, so that errors are found when the configuration is read.
     package func check() throws(TransferError) {
         _ = try self.target()
     }
 
-    /// Scheme, host and port, which may be shown; empty if the URL is none.
+    /// The scheme, host and port, which are safe to display.
+    ///
+    /// Empty if the URL is invalid.
     package var origin: String {
         (try? self.target())?.origin ?? ""
     }
@@ -65,7 +67,7 @@ extension HTTPRequest {
         return target
     }
 
-    /// Refuses what would turn into something else on the wire.
+    /// Rejects values that would change meaning on the wire.
     private func validate(for target: TransferTarget) throws(TransferError) {
         func refuse(_ problem: String) -> TransferError {
             TransferError(
@@ -91,11 +93,11 @@ extension HTTPRequest {
         }
     }
 
-    /// The lines as libcurl wants them: `Name:` suppresses a line of its own making, `Name;` sends an empty one.
+    /// The header lines in libcurl's format: `Name:` suppresses a default header, and `Name;` sends an empty one.
     var headerLines: [String] {
         var lines = self.headers.map { $0.value.isEmpty ? "\($0.name);" : "\($0.name): \($0.value)" }
         let names = Set(self.headers.map { $0.name.lowercased() })
-        // A body that waits a second for leave to be sent helps nobody here.
+        // Disable `Expect: 100-continue`, which can delay the body by a second.
         if !names.contains("expect") { lines.append("Expect:") }
         if !names.contains("content-type") { lines.append("Content-Type:") }
         return lines
@@ -114,7 +116,9 @@ extension HTTPRequest {
 }
 
 extension HTTPHeader {
-    /// Reads one line of an answer; `nil` for the empty line at the end and for anything that is no header.
+    /// Parses one response header line.
+    ///
+    /// Fails for the final empty line and for any line that is not a header.
     init?(line: String) {
         guard let colon = line.firstIndex(of: ":") else { return nil }
         self.name = String(line[..<colon])
@@ -132,7 +136,9 @@ extension Substring {
 }
 
 extension Duration {
-    /// In milliseconds as libcurl takes them: rounded up, and never zero, which would mean "for ever".
+    /// The duration in milliseconds for libcurl, rounded up.
+    ///
+    /// It is never zero, which would mean no timeout.
     var wholeMilliseconds: Int {
         let longest: Int64 = 86_400_000
         let (seconds, attoseconds) = self.components

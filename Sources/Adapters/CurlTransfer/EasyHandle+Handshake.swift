@@ -10,7 +10,7 @@ extension EasyHandle {
         self.set(CURLOPT_PROXY, "")
         self.set(CURLOPT_CONNECT_ONLY, 1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, handshake.timeout.wholeMilliseconds)
-        // A connection or a session from an earlier look would show an earlier certificate.
+        // A reused connection or TLS session would show an old certificate.
         self.set(CURLOPT_FRESH_CONNECT, 1)
         self.set(CURLOPT_FORBID_REUSE, 1)
         self.set(CURLOPT_SSL_SESSIONID_CACHE, 0)
@@ -23,7 +23,7 @@ extension EasyHandle {
         self.listen()
     }
 
-    /// The agreed version is told in libcurl's words and nowhere else.
+    /// Captures libcurl's debug messages, which are the only source of the negotiated TLS version.
     private func listen() {
         let context = unsafe Unmanaged.passUnretained(self).toOpaque()
         unsafe self.check(clibcurl_set_debug_callback(self.pointer, hear))
@@ -38,7 +38,7 @@ extension EasyHandle {
         self.received.agreedProtocol = version.hasPrefix("TLS") ? String(version) : nil
     }
 
-    /// What the end of a transfer says of the server, or nothing if it says something of the way there.
+    /// Returns the handshake's result, or `nil` if the transfer failed because of the network.
     func handshakeEnd(of result: CURLcode, proving isProving: Bool, text: String) -> TLSHandshake.End? {
         let text = CertificateText.cleaned(text)
         switch result {
@@ -53,13 +53,13 @@ extension EasyHandle {
         }
     }
 
-    /// OpenSSL's words for bytes that are no record of TLS.
+    /// OpenSSL's messages for data that is not a TLS record.
     private static let strangeWords = [
         "wrong version number", "packet length too long", "unknown protocol", "http request",
         "record layer failure",
     ]
 
-    /// What is told of the server's own certificate, one `Name:value` for each thing.
+    /// The fields of the server's leaf certificate, as `Name:value` lines.
     private var leafLines: [String] {
         guard let certificates = unsafe clibcurl_certificates(self.pointer),
             unsafe certificates.pointee.num_of_certs > 0
@@ -73,7 +73,9 @@ extension EasyHandle {
         return lines
     }
 
-    /// Of a certificate; those in use have thirty.
+    /// The maximum number of lines read for a certificate.
+    ///
+    /// Real ones have about thirty.
     private static let lineLimit = 1000
 }
 

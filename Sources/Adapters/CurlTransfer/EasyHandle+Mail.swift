@@ -5,9 +5,11 @@ internal import CLibcurl
 internal import RunVocabulary
 
 extension EasyHandle {
-    /// Longest wait for one reply of a mail server; some examine a message before they accept it.
+    /// The timeout for one reply from a mail server.
+    ///
+    /// Some servers scan a message before accepting it.
     static let mailReplySeconds = 60
-    /// The one reply by which a server takes responsibility for a message.
+    /// The reply code with which a server accepts a message.
     static let mailTaken = 250
 
     func prepare(_ mail: MailEnvelope, of transfer: Transfer) {
@@ -18,7 +20,7 @@ extension EasyHandle {
         self.set(CURLOPT_HTTPPROXYTUNNEL, 1)
         self.set(CURLOPT_CONNECTTIMEOUT_MS, mail.connectTimeout.wholeMilliseconds)
         self.set(CURLOPT_SERVER_RESPONSE_TIMEOUT, Self.mailReplySeconds)
-        // A connection of its own, closed at the end: a kept one may be dead when it is needed.
+        // Use a new connection and close it afterwards, because a cached one may be dead when it is needed.
         self.set(CURLOPT_FRESH_CONNECT, 1)
         self.set(CURLOPT_FORBID_REUSE, 1)
         self.set(CURLOPT_USE_SSL, Int(mail.requireTLS.option.rawValue))
@@ -46,12 +48,12 @@ extension MailEnvelope.TLSRequirement {
 }
 
 extension MailEnvelope {
-    /// Longest address that is accepted, in bytes (RFC 5321 section 4.5.3.1.3).
+    /// The maximum length of an address in bytes (RFC 5321 section 4.5.3.1.3).
     static let addressLimit = 256
-    /// Longest line of a message without its end (RFC 5322 section 2.1.1).
+    /// The maximum length of a message line, without its line ending (RFC 5322 section 2.1.1).
     static let lineLimit = 998
 
-    /// Throws what sending would throw at once, so that a mistake is found when configuration is read.
+    /// Validates the mail without sending it, so that errors are found when the configuration is read.
     package func check() throws(TransferError) {
         _ = try self.target()
     }
@@ -67,7 +69,7 @@ extension MailEnvelope {
         return try HTTPProxy.url(url).target()
     }
 
-    /// Refuses what a server could take for something else than was meant.
+    /// Rejects values that a server could misinterpret.
     private func validate(for target: TransferTarget) throws(TransferError) {
         let origin = target.origin
         func refuse(_ problem: String, _ code: TransferError.Code = .badRequest) -> TransferError {
@@ -105,7 +107,9 @@ extension MailEnvelope {
         }
     }
 
-    /// A lone CR or LF is a line end to some servers and not to others, and so can smuggle a second mail.
+    /// Checks the lines of a message.
+    ///
+    /// Servers disagree on whether a lone CR or LF ends a line, so one can smuggle a second mail.
     private static func lineProblem(in message: [UInt8]) -> String? {
         let (lineFeed, carriageReturn) = (UInt8(ascii: "\n"), UInt8(ascii: "\r"))
         var length = 0

@@ -3,16 +3,16 @@
 
 internal import CLibcurl
 
-/// One libcurl easy handle, what the transfer on it borrows, and what it has received so far.
+/// A libcurl easy handle, with the data that its transfer borrows and has received.
 ///
-/// Confined to the thread that drives it; libcurl calls back on that thread only. Handles are used again, since that
-/// spares their setup; connections live in the multi handle and are not affected.
+/// It is confined to the thread that drives it, which is also where libcurl calls back. Handles are reused to save
+/// their setup. Connections belong to the multi handle and are not affected.
 @safe final class EasyHandle {
-    /// Most bytes of header lines, or of a mail server's replies, for one transfer.
+    /// The maximum size in bytes of one transfer's headers or mail server replies.
     static let headerLimit = 64 << 10
 
     let pointer: UnsafeMutableRawPointer
-    /// The pointer as a number, to find the handle that libcurl speaks of.
+    /// The pointer as an integer, used to look up the handle that libcurl reports.
     let id: UInt
     private let errorText: UnsafeMutablePointer<CChar>
     private var lists: [CurlList] = []
@@ -23,10 +23,10 @@ internal import CLibcurl
 
     private(set) var transfer: Transfer?
     var received = Reception()
-    /// What is left to hand to libcurl of a mail.
+    /// The part of a mail that has not been passed to libcurl yet.
     var unsent: ArraySlice<UInt8> = []
 
-    /// What the other side sent.
+    /// The data received from the peer.
     struct Reception {
         var headers: [HTTPHeader] = []
         var headerBytes = 0
@@ -35,9 +35,9 @@ internal import CLibcurl
         /// Whether a body over the limit ends the transfer successfully, with its first bytes.
         var truncatesBody = false
         var dialogue = SMTPTranscript()
-        /// The version of TLS that the two sides agreed on.
+        /// The negotiated TLS version.
         var agreedProtocol: String?
-        /// Which limit was exceeded, if one was; libcurl itself only knows that a callback said no.
+        /// The limit that was exceeded, if any. libcurl only knows that a callback failed.
         var excess: String?
     }
 
@@ -70,7 +70,9 @@ internal import CLibcurl
     /// Whether libcurl took every option.
     var isPrepared: Bool { self.setup == CURLE_OK }
 
-    /// Lets go of everything that belongs to one transfer; the handle must not be under way.
+    /// Resets the handle and releases its transfer's data.
+    ///
+    /// The transfer must not be in progress.
     func forget() {
         unsafe curl_easy_reset(self.pointer)
         self.lists = []
@@ -85,7 +87,7 @@ internal import CLibcurl
         unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_ERRORBUFFER, self.errorText))
         self.set(CURLOPT_PROTOCOLS_STR, "http,https,smtp,smtps")
         self.set(CURLOPT_NOSIGNAL, 1)
-        // Without this, letting go of a transfer whose name is still being resolved waits for the resolver.
+        // Otherwise releasing a transfer during name resolution would wait for the resolver.
         self.set(CURLOPT_QUICK_EXIT, 1)
         self.set(CURLOPT_SSLVERSION, CURL_SSLVERSION_TLSv1_2)
         self.set(CURLOPT_TIMEOUT_MS, (transfer.deadline - .now).wholeMilliseconds)
@@ -93,7 +95,7 @@ internal import CLibcurl
     }
 }
 
-// What the two protocols' preparation is written with.
+// Option setters shared by HTTP and SMTP.
 extension EasyHandle {
     func set(_ option: CURLoption, _ value: Int) {
         unsafe self.check(clibcurl_set_long(self.pointer, option, value))
@@ -114,7 +116,9 @@ extension EasyHandle {
         unsafe self.check(clibcurl_set_list(self.pointer, option, list.pointer))
     }
 
-    /// Trusts the authorities in one file and no others; Debian's libcurl would add the system's folder.
+    /// Trusts only the certificate authorities in one file.
+    ///
+    /// Debian's libcurl would also trust the system directory.
     func trust(_ authorities: String?) {
         guard let authorities else { return }
         self.set(CURLOPT_CAINFO, authorities)
@@ -124,7 +128,7 @@ extension EasyHandle {
     /// Sends a copy of these bytes as the body.
     func setBody(_ bytes: [UInt8]) {
         self.setOffset(CURLOPT_POSTFIELDSIZE_LARGE, bytes.count)
-        // Of an empty body there is no address, and a null pointer would make libcurl ask the read callback instead.
+        // An empty body has no address, and a null pointer would make libcurl use the read callback.
         guard !bytes.isEmpty else { return self.set(CURLOPT_COPYPOSTFIELDS, "") }
         unsafe bytes.withUnsafeBytes { bytes in
             unsafe self.check(clibcurl_set_pointer(self.pointer, CURLOPT_COPYPOSTFIELDS, bytes.baseAddress))
@@ -164,7 +168,7 @@ extension EasyHandle {
     }
 }
 
-// What a finished transfer is judged by.
+// Determines the outcome of a finished transfer.
 extension EasyHandle {
     func outcome(of result: CURLcode) -> Transfer.Outcome {
         guard let transfer else { preconditionFailure("a handle under way has a transfer") }
@@ -180,7 +184,7 @@ extension EasyHandle {
         }
         let isTruncated = result == CURLE_WRITE_ERROR && self.received.truncatesBody && self.received.excess == nil
         if result == CURLE_OK || isTruncated { return .success(self.answer) }
-        // We abort what is overdue when libcurl itself would still wait.
+        // We abort overdue transfers in cases where libcurl would keep waiting.
         let isOverdue = result == CURLE_ABORTED_BY_CALLBACK && transfer.isOverdue
         let failure = CurlFailure(
             result: isOverdue ? CURLE_OPERATION_TIMEDOUT : result,

@@ -1,34 +1,36 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One HTTP request, with every limit that applies to it.
+/// An HTTP request and its limits.
 ///
-/// Redirects are never followed: a request that was approved for one place must not end up at another. Any status is a
-/// ``HTTPResponse``; only a request that got no complete answer throws.
+/// Redirects are never followed, because a request that was approved for one destination must not reach another. Every
+/// status yields an ``HTTPResponse``. Only a request without a complete response throws.
 package struct HTTPRequest: Sendable {
-    /// Largest body that is taken from a server unless the request says otherwise.
+    /// The default maximum size of a response body.
     package static let defaultResponseLimit = 1 << 20
 
     package var method: String
     /// An `http:` or `https:` URL.
     ///
-    /// It may carry a user and a password, or be a secret as a whole (chat webhooks are): errors show its scheme, host
-    /// and port only.
+    /// It may contain credentials or be a secret itself, as chat webhooks are, so errors show only its scheme, host and
+    /// port.
     package var url: String
     package var headers: [HTTPHeader]
     package var body: [UInt8]?
-    /// Time for everything, from waiting for a free place to the last byte of the answer.
+    /// The total timeout, from queueing to the last byte of the response.
     package var timeout: Duration
     package var connectTimeout: Duration
-    /// Most bytes of body to accept; one more refuses the answer as ``TransferError/Code/tooLarge``.
+    /// The maximum size of the response body in bytes.
+    ///
+    /// A larger one fails with ``TransferError/Code/tooLarge``.
     package var responseLimit: Int
     /// Whether a body over ``responseLimit`` is cut there instead of being refused.
     package var truncatesResponse = false
-    /// A socket in the file system to connect to, in place of the URL's host and port.
+    /// A Unix socket to connect to instead of the URL's host and port.
     package var unixSocket: String?
     /// Ends the transfer once the connection is open, without the request.
     var isConnectOnly = false
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     package var trustedAuthorities: String?
     package var proxy: HTTPProxy
 
@@ -56,7 +58,7 @@ package struct HTTPRequest: Sendable {
         self.proxy = proxy
     }
 
-    /// Whether HTTP itself promises that sending this twice does what sending it once does, and nothing lasting.
+    /// Whether the method is safe as HTTP defines it: it has no lasting effect and may be repeated.
     package var isSafe: Bool {
         switch self.method {
         case "GET", "HEAD", "OPTIONS", "TRACE": true
@@ -65,7 +67,6 @@ package struct HTTPRequest: Sendable {
     }
 }
 
-/// One line of an HTTP header.
 package struct HTTPHeader: Hashable, Sendable {
     package var name: String
     package var value: String
@@ -76,12 +77,12 @@ package struct HTTPHeader: Hashable, Sendable {
     }
 }
 
-/// What a server answered, whichever status it chose.
+/// A server's response, with any status.
 package struct HTTPResponse: Hashable, Sendable {
     package var status: Int
     package var headers: [HTTPHeader]
     package var body: [UInt8]
-    /// From the moment the request was handed over, waiting included.
+    /// The time since the request was submitted, including queueing.
     package var duration: Duration
 
     package init(status: Int, headers: [HTTPHeader] = [], body: [UInt8] = [], duration: Duration = .zero) {

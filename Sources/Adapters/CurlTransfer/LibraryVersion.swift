@@ -4,7 +4,7 @@
 internal import CLibcurl
 
 extension CurlTransfer {
-    /// libcurl as it is loaded, and what does its TLS: `7.88.1` and `OpenSSL/3.0.19`.
+    /// The versions of the loaded libcurl and its TLS library, such as `7.88.1` and `OpenSSL/3.0.19`.
     package static var libraryVersion: (version: String, tls: String?)? {
         // Both are in the structure's first version; later ones only add to its end.
         guard let information = unsafe curl_version_info(CURLVERSION_FIRST)?.pointee,

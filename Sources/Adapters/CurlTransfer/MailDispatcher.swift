@@ -5,12 +5,12 @@ internal import CLibcurl
 internal import Synchronization
 import SystemIO
 
-/// Sends each mail on a thread of its own.
+/// Sends each mail on its own thread.
 ///
-/// libcurl speaks SMTP without blocking only up to the end of the message. Then it waits for the server's verdict, and
-/// after that for its goodbye, without returning; on a shared thread one slow server would hold up every other mail.
-/// Worse, taking an unfinished mail out of a multi handle sends the end-of-message mark, so that a cancelled mail could
-/// be delivered cut short. Here a mail is only ever ended by hanging up.
+/// libcurl's SMTP is non-blocking only until the end of the message. It then blocks for the server's reply and for the
+/// reply to QUIT, so on a shared thread one slow server would delay all other mail. Removing an unfinished mail from a
+/// multi handle also sends the end-of-message marker, which could deliver a cancelled mail truncated. This class aborts
+/// a mail only by closing its connection.
 final class MailDispatcher: Sendable {
     private struct State {
         var underWay: [Transfer] = []

@@ -3,26 +3,32 @@
 
 package import RunVocabulary
 
-/// One mail as SMTP carries it: where to hand it over, for whom, and its bytes.
+/// A mail as SMTP carries it: the server, the recipients and the message bytes.
 ///
-/// The envelope is what counts for delivery. Whatever the message's own `To:` says is for its reader.
+/// The envelope determines delivery. The message's own `To:` header is only for display.
 package struct MailEnvelope: Sendable {
-    /// Most recipients of one mail; a longer list belongs on the mail server.
+    /// The maximum number of recipients.
+    ///
+    /// A longer list should be an alias on the mail server.
     package static let recipientLimit = 100
-    /// Largest message that is sent.
+    /// The maximum message size.
     package static let messageLimit = 1 << 20
 
     /// Whether the conversation with the server has to be encrypted.
     package enum TLSRequirement: String, Hashable, Sendable {
-        /// Plain text, even if the server offers more. For a relay on this very machine.
+        /// Plain text, even if the server offers TLS.
+        ///
+        /// Intended for a relay on the same machine.
         case never
-        /// Encrypted if the server offers it, which somebody between can prevent.
+        /// Encrypted if the server offers it.
+        ///
+        /// An attacker on the network can prevent this.
         case opportunistic
         /// Encrypted with a verified certificate, or not at all.
         case required
     }
 
-    /// Who we are to the server.
+    /// The credentials for SMTP authentication.
     package struct Credentials: Sendable {
         package var user: String
         package var password: Secret<String>
@@ -36,7 +42,9 @@ package struct MailEnvelope: Sendable {
     /// `smtp://host:port`, or `smtps://host:port` for encryption from the first byte.
     package var server: String
     package var requireTLS: TLSRequirement
-    /// Refused over a connection that may turn out to be plain text, unless the server is on this machine.
+    /// The credentials.
+    ///
+    /// They are refused if the connection may be unencrypted, unless the server is on this machine.
     package var credentials: Credentials?
     package var from: String
     package var recipients: [String]
@@ -44,7 +52,7 @@ package struct MailEnvelope: Sendable {
     package var message: [UInt8]
     package var timeout: Duration
     package var connectTimeout: Duration
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     package var trustedAuthorities: String?
     /// The URL of a proxy to tunnel through; the environment is not consulted.
     package var proxy: Secret<String>?
@@ -76,7 +84,7 @@ package struct MailEnvelope: Sendable {
     }
 }
 
-/// What a mail server said when it took responsibility for a message.
+/// A mail server's acceptance of a message.
 package struct MailReceipt: Hashable, Sendable {
     /// A reply of an SMTP server, its lines joined.
     package struct Reply: Hashable, Sendable {
@@ -89,7 +97,7 @@ package struct MailReceipt: Hashable, Sendable {
         }
     }
 
-    /// Somebody on the list whom the server would not take, while it took others.
+    /// A recipient that the server refused while it accepted others.
     package struct RefusedRecipient: Hashable, Sendable {
         package var address: String
         package var reply: Reply
@@ -101,7 +109,9 @@ package struct MailReceipt: Hashable, Sendable {
     }
 
     package var reply: Reply
-    /// In the order of the envelope; one bad address must not keep a page from the others.
+    /// The refused recipients, in envelope order.
+    ///
+    /// One bad address must not block a page to the others.
     package var refusedRecipients: [RefusedRecipient]
     package var duration: Duration
 

@@ -1,14 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A mail server's side of a conversation, put together from its lines.
+/// Collects a mail server's replies from their lines.
 ///
-/// libcurl reports one code at the end; which recipient was refused, and in which words the message was accepted, can
-/// only be read here.
+/// libcurl reports only one final code. The refused recipients and the text of the acceptance are available only here.
 struct SMTPTranscript: Hashable, Sendable {
-    /// More replies than any conversation of ours has; what exceeds it is not kept.
+    /// The maximum number of replies kept, which is more than any of our sessions has.
     static let replyLimit = MailEnvelope.recipientLimit + 32
-    /// Most characters kept of a reply.
+    /// The maximum number of characters kept of a reply.
     static let textLimit = 400
 
     private static let startMailInput = 354
@@ -18,7 +17,7 @@ struct SMTPTranscript: Hashable, Sendable {
     private(set) var replies: [MailReceipt.Reply] = []
     private var unfinished: String?
 
-    /// The last complete reply that says something about the mail, and not goodbye.
+    /// The last complete reply, other than the reply to QUIT.
     var latest: MailReceipt.Reply? {
         self.replies.last { $0.code != Self.goodbye }
     }
@@ -45,7 +44,9 @@ struct SMTPTranscript: Hashable, Sendable {
         return reply
     }
 
-    /// Which of the recipients were not taken: the replies right before the message's start are theirs, in order.
+    /// Returns the refused recipients.
+    ///
+    /// Their replies come in order, directly before the reply to DATA.
     func refused(of recipients: [String]) -> [MailReceipt.RefusedRecipient] {
         guard let start = self.replies.firstIndex(where: { $0.code == Self.startMailInput }),
             start >= recipients.count

@@ -5,13 +5,13 @@ internal import CLibcurl
 internal import Glibc
 internal import Synchronization
 
-/// The open sockets of one transfer, so that another thread can end its conversation.
+/// The open sockets of one transfer, so that another thread can abort it.
 ///
-/// Closing stays libcurl's; under the lock, so that a number which has become somebody else's socket is never touched.
+/// libcurl still closes them, but under this lock, so that a reused descriptor is never shut down by mistake.
 final class SocketSet: Sendable {
-    /// Most bytes that the system may hold back for us.
+    /// The size of the kernel's send buffer.
     ///
-    /// What it holds is sent even after we hang up, so the less it is, the more a cancelled mail can be recalled.
+    /// Buffered data is still sent after we disconnect, so a small buffer lets cancellation stop more of a mail.
     private static let sendBuffer: CInt = 64 << 10
 
     private struct State {
@@ -21,7 +21,7 @@ final class SocketSet: Sendable {
 
     private let state = Mutex(State())
 
-    /// Opens a socket, unless the conversation is over already.
+    /// Opens a socket, unless the transfer was already aborted.
     func add(_ open: () -> curl_socket_t) -> curl_socket_t {
         self.state.withLock { state in
             guard !state.isHungUp else { return CURL_SOCKET_BAD }
@@ -41,7 +41,7 @@ final class SocketSet: Sendable {
         }
     }
 
-    /// Lets nothing more pass in either direction; whoever waits for the socket wakes up.
+    /// Shuts down the sockets in both directions, which wakes any thread that waits on them.
     func hangUp() {
         self.state.withLock { state in
             state.isHungUp = true

@@ -6,12 +6,13 @@ internal import Glibc
 internal import Synchronization
 import SystemIO
 
-/// A connection over TLS for a protocol of requests and replies that is not libcurl's own.
+/// A TLS connection for a request-reply protocol that libcurl does not implement.
 ///
-/// One exchange at a time. Each has a thread while it lasts: libcurl's functions for bare bytes do not wait, and what waits must not hold up
-/// Swift's few threads. After any failure, a cancellation included, the connection is closed, since nobody knows how much went through.
+/// Exchanges run one at a time, each on its own thread, because libcurl's raw I/O needs blocking waits that must stay
+/// off Swift's cooperative pool. After any failure, including cancellation, the connection is closed, because the
+/// amount of data transferred is unknown.
 package final class TLSConnection: Sendable {
-    /// What the client shows where the server wants to know who it is; PEM files.
+    /// The PEM files of a client certificate and its key.
     package struct Identity: Hashable, Sendable {
         package var certificate: String
         package var key: String
@@ -22,7 +23,8 @@ package final class TLSConnection: Sendable {
         }
     }
 
-    /// libcurl lets any thread use a handle, as long as it is one at a time: whoever uses it has taken it out.
+    /// An idle handle. libcurl allows any one thread at a time to use a handle, so a user takes it out of the
+    /// connection first.
     private struct Parked: @unchecked Sendable {
         let handle: EasyHandle
     }
@@ -32,7 +34,9 @@ package final class TLSConnection: Sendable {
     private let transfer: Transfer
     private let parked = Mutex<Parked?>(nil)
 
-    /// Connects to whom the handshake describes; its certificate must be vouched for.
+    /// Connects to the server that the handshake describes.
+    ///
+    /// Its certificate must be trusted.
     package static func open(
         _ handshake: TLSHandshake,
         as identity: Identity? = nil
@@ -48,9 +52,9 @@ package final class TLSConnection: Sendable {
         self.transfer = transfer
     }
 
-    /// Sends a request and reads exactly so many bytes of its answer.
+    /// Sends a request and reads an exact number of response bytes.
     ///
-    /// A count that came from the peer must be checked by the caller first: it is what bounds the memory used.
+    /// The count bounds memory use, so the caller must validate a count that came from the peer.
     package func exchange(
         _ bytes: [UInt8],
         receiving count: Int,
@@ -83,7 +87,7 @@ package final class TLSConnection: Sendable {
         return try result.get()
     }
 
-    // MARK: On a thread of its own
+    // MARK: On the exchange's thread
 
     private func connect(as identity: Identity?) -> Result<[UInt8], TransferError> {
         guard let handle = EasyHandle() else { return .failure(.outOfMemory(self.transfer.target.origin)) }
@@ -140,7 +144,9 @@ package final class TLSConnection: Sendable {
         return .success(answer)
     }
 
-    /// Waits until the socket is ready, if that is what was in the way; else returns what was.
+    /// Waits for the socket if the operation would block.
+    ///
+    /// Otherwise returns the error.
     private func wait(
         _ code: CURLcode,
         _ events: CInt,
@@ -161,7 +167,7 @@ package final class TLSConnection: Sendable {
                 isRetriable: true
             )
         }
-        // A renegotiation can make reading wait for writing, so one looks again after a while.
+        // Renegotiation can make a read wait for a write, so retry after a short time.
         let socket = unsafe clibcurl_active_socket(handle.pointer)
         var place = pollfd(fd: socket, events: Int16(truncatingIfNeeded: events), revents: 0)
         _ = unsafe poll(&place, 1, CInt(clamping: min(left, Self.longestPoll)))
@@ -188,7 +194,7 @@ package final class TLSConnection: Sendable {
 }
 
 extension EasyHandle {
-    /// Like any handshake, after which the connection stands.
+    /// Prepares a handshake that leaves the connection open.
     fileprivate func prepareToStay(_ transfer: Transfer, as identity: TLSConnection.Identity?) -> Bool {
         guard self.prepare(transfer) else { return false }
         self.set(CURLOPT_FORBID_REUSE, 0)

@@ -1,31 +1,34 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One handshake with a server, after which the connection is closed without a byte having been asked.
+/// A TLS handshake with a server, after which the connection is closed without sending any data.
 package struct TLSHandshake: Hashable, Sendable {
-    /// Whose certificate a server showed.
+    /// The server's certificate.
     ///
-    /// The texts are the server's own words, without control characters and cut to a bearable length; what is not there is nothing.
+    /// The texts come from the server, with control characters removed and their length limited. Absent fields are
+    /// `nil`.
     package struct Peer: Hashable, Sendable {
         package var subject: String?
         package var issuer: String?
-        /// Of the leaf certificate, in seconds since 1970.
+        /// The validity period of the leaf certificate, in Unix time.
         package var notBefore: Int64?
         package var notAfter: Int64?
         /// The host names and addresses that the certificate is for, at most ``TLSHandshake/nameLimit``.
         package var names: [String] = []
-        /// `TLSv1.3`.
+        /// The protocol version, such as `TLSv1.3`.
         package var version: String?
 
         package init() {}
     }
 
     package enum Outcome: Hashable, Sendable {
-        /// The handshake was completed; with a reason, when nobody we trust vouches for the certificate, or it is somebody else's.
+        /// The handshake completed.
+        ///
+        /// `distrust` gives the reason if the certificate is untrusted or is for another name.
         case met(Peer, distrust: String?)
         /// A server that speaks TLS ended the handshake with an alert.
         case alerted(String)
-        /// Something answered, and it was not TLS.
+        /// The server responded, but not with TLS.
         case noTLS(String)
     }
 
@@ -39,7 +42,7 @@ package struct TLSHandshake: Hashable, Sendable {
         func outcome(distrust: String?) -> Outcome {
             switch self {
             case .met(let peer): .met(peer, distrust: distrust)
-            // Without proof none is asked for.
+            // This case does not occur when verification is off.
             case .distrusted(let reason): .met(Peer(), distrust: reason)
             case .alerted(let text): .alerted(text)
             case .noTLS(let text): .noTLS(text)
@@ -47,17 +50,19 @@ package struct TLSHandshake: Hashable, Sendable {
         }
     }
 
-    /// Most names of one certificate that are told.
+    /// The maximum number of names reported for one certificate.
     package static let nameLimit = 100
 
     /// A name or a numeric address, without brackets.
     package var address: String
     package var port: UInt16
-    /// Whom the certificate must be for, and whom the server is asked for; by default the address.
+    /// The name for SNI and certificate verification.
+    ///
+    /// It defaults to the address.
     package var name: String?
-    /// For everything, both handshakes included.
+    /// The total timeout for both handshakes.
     package var timeout: Duration
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     package var trustedAuthorities: String?
 
     package init(
@@ -75,7 +80,7 @@ package struct TLSHandshake: Hashable, Sendable {
     }
 
     func target() throws(TransferError) -> TransferTarget {
-        // What is put into a URL and a list of `CONNECT_TO` must not end where it likes.
+        // These values go into a URL and a `CONNECT_TO` list, so they must not contain delimiters.
         let isPlain = [self.address, self.name ?? ""].allSatisfy { text in
             text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && !#"/?#@[]\,"#.utf8.contains($0) }
         }
@@ -87,7 +92,7 @@ package struct TLSHandshake: Hashable, Sendable {
 
     var url: String { "https://\(Self.bracketed(self.name ?? self.address)):\(self.port)/" }
 
-    /// Where the connection goes, in libcurl's terms, when the URL has another host.
+    /// The `CONNECT_TO` entry that redirects the connection when the URL names another host.
     var detour: String? { self.name.map { _ in "::\(Self.bracketed(self.address)):\(self.port)" } }
 
     private static func bracketed(_ host: String) -> String { host.contains(":") ? "[\(host)]" : host }

@@ -3,7 +3,7 @@
 
 internal import Synchronization
 
-/// What came back, before it is turned into a response or a receipt.
+/// The raw result of a transfer, before it becomes a response or a receipt.
 struct Answer: Sendable {
     var status: Int
     var headers: [HTTPHeader] = []
@@ -12,7 +12,7 @@ struct Answer: Sendable {
     var handshake: TLSHandshake.End?
 }
 
-/// One request or mail on its way, from being handed over to its only outcome.
+/// One request or mail, from submission to its single outcome.
 ///
 /// ```
 ///     waiting ──beginSending──▶ sent
@@ -20,8 +20,8 @@ struct Answer: Sendable {
 ///        └───────settle──────────┴──────▶ settled
 /// ```
 ///
-/// Two threads meet here: the one that cancels and the one that drives libcurl. Whoever settles first decides, and
-/// nothing that could have an effect leaves after that, so an error that says "did not arrive" stays true.
+/// Two threads race here: the one that cancels and the one that drives libcurl. The first to settle decides the
+/// outcome. Nothing that could have an effect is sent afterwards, so an error that says "did not arrive" stays true.
 final class Transfer: Sendable {
     enum Work: Sendable {
         case request(HTTPRequest)
@@ -52,14 +52,14 @@ final class Transfer: Sendable {
         self.deadline = self.submitted + timeout
     }
 
-    /// Time since the transfer was handed over.
+    /// The time since the transfer was submitted.
     var age: Duration { .now - self.submitted }
 
     var isSettled: Bool {
         self.state.withLock { $0.outcome != nil }
     }
 
-    /// Whether somebody gave up on the transfer, as opposed to having its outcome.
+    /// Whether the transfer was abandoned before it had an outcome.
     var isAbandoned: Bool {
         self.state.withLock { state in
             if case .failure = state.outcome { true } else { false }
@@ -81,7 +81,7 @@ final class Transfer: Sendable {
         if let outcome { continuation.resume(returning: outcome) }
     }
 
-    /// Notes that from here on the other side may act, or says that it is too late to send anything.
+    /// Records that the peer may act from now on, or returns `false` if it is too late to send.
     func beginSending() -> Bool {
         self.state.withLock { state in
             guard state.outcome == nil else { return false }
@@ -99,7 +99,7 @@ final class Transfer: Sendable {
         if self.isAbandoned { self.sockets.hangUp() }
     }
 
-    /// As ``cancel()``, because Selfheal is shutting down.
+    /// Like ``cancel()``, but reports that Selfheal is shutting down.
     func stop() {
         self.settle { .failure(.stopped(self.target.origin, requestMayHaveArrived: $0)) }
         if self.isAbandoned { self.sockets.hangUp() }
@@ -113,7 +113,7 @@ final class Transfer: Sendable {
             defer { state.continuation = nil }
             return (state.continuation, outcome)
         }
-        // Outside the lock: what is resumed may come straight back here.
+        // Resume outside the lock, because the resumed task may call back immediately.
         continuation?.resume(returning: outcome)
     }
 }

@@ -6,12 +6,12 @@ internal import Glibc
 internal import Synchronization
 import SystemIO
 
-/// One thread that drives a libcurl multi handle, and the door through which other threads reach it.
+/// The thread that drives a libcurl multi handle, and its interface to other threads.
 ///
-/// Transfers pass through the inbox; ``TransferLoop`` empties it. The multi handle stays in the inbox as well, under
-/// its lock, because waking the thread and destroying the handle must not overlap.
+/// Transfers go into an inbox that ``TransferLoop`` drains. The multi handle is also kept under the inbox's lock,
+/// because waking the thread must not overlap with destroying the handle.
 final class TransferDriver: Sendable {
-    /// What other threads want the loop to do.
+    /// The pending requests from other threads to the loop.
     struct PendingWork {
         var arrivals: [Transfer] = []
         var departures: [Transfer] = []
@@ -20,7 +20,9 @@ final class TransferDriver: Sendable {
 
     @safe private struct Inbox {
         var errands = PendingWork()
-        /// Whether the thread was told already; one wake-up is enough for any number of errands.
+        /// Whether the thread was already woken.
+        ///
+        /// One wake-up covers any number of requests.
         var isWoken = false
         /// The multi handle, until the thread is done with it.
         var multi: UnsafeMutableRawPointer?
@@ -43,7 +45,7 @@ final class TransferDriver: Sendable {
         precondition(isStarted, "the system gives no thread for transfers")
     }
 
-    /// Hands a transfer to the thread, or settles it at once if there is no room or no thread any more.
+    /// Passes a transfer to the thread, or fails it immediately if the queue is full or the thread has stopped.
     func start(_ transfer: Transfer) {
         let refusal = self.inbox.withLock { inbox -> TransferError? in
             guard !inbox.errands.isStopping else { return .stopped(transfer.target.origin) }
@@ -57,7 +59,7 @@ final class TransferDriver: Sendable {
         if let refusal { transfer.settle(.failure(refusal)) }
     }
 
-    /// Has the connection of a settled transfer closed.
+    /// Asks the thread to close a settled transfer's connection.
     func abandon(_ transfer: Transfer) {
         self.inbox.withLock { inbox in
             guard unsafe inbox.multi != nil else { return }
@@ -84,7 +86,9 @@ final class TransferDriver: Sendable {
         }
     }
 
-    /// Empties the inbox; for the loop alone.
+    /// Drains the inbox.
+    ///
+    /// Only the loop may call this.
     func collect() -> PendingWork {
         self.inbox.withLock { inbox in
             let errands = inbox.errands

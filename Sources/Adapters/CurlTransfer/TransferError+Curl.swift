@@ -5,10 +5,10 @@ internal import CLibcurl
 internal import Glibc
 internal import RunVocabulary
 
-/// Everything that is known about a transfer that libcurl gave up.
+/// The details of a transfer that failed in libcurl.
 struct CurlFailure {
     var result: CURLcode
-    /// libcurl's own words, with the other side's in it at times.
+    /// The error text from libcurl, which may include text from the peer.
     var text: String
     var systemError: CInt
     var excess: String?
@@ -75,7 +75,7 @@ extension TransferError {
             code = .tlsFailed
             message = "\(place) failed certificate verification (\(words)); check its certificate and the trusted CAs"
         case CURLE_SSL_CONNECT_ERROR:
-            // A connection that is cut in the middle of the handshake ends here too, and may do better next time.
+            // This includes a connection that is cut during the handshake, so a retry may succeed.
             (code, isRetriable) = (.tlsFailed, true)
             message = "the TLS connection to \(place) failed (\(words)); check that this port uses TLS"
         case CURLE_LOGIN_DENIED:
@@ -106,9 +106,9 @@ extension TransferError {
         )
     }
 
-    /// What follows from a mail server's no.
+    /// Classifies a mail server's refusal.
     ///
-    /// What it refused it has not taken, so nothing arrived.
+    /// A refused mail was not delivered.
     private static func rejection(_ reply: MailReceipt.Reply, of failure: CurlFailure) -> (Code, String, Bool) {
         let text = failure.replyText
         if failure.result == CURLE_LOGIN_DENIED, reply.code >= 500 {
@@ -124,10 +124,10 @@ extension TransferError {
 }
 
 extension CurlFailure {
-    /// Most characters of libcurl's or a server's words that go into a message.
+    /// The maximum number of characters of libcurl's or a server's text in a message.
     private static let textLimit = 200
 
-    /// Where the transfer went: the socket, if there is one, in place of the URL's host.
+    /// The destination for messages: the Unix socket if there is one, or else the URL's origin.
     var place: String {
         if case .request(let request) = self.transfer.work, let path = request.unixSocket {
             return "\(path) (\(self.transfer.target.origin))"
@@ -164,7 +164,7 @@ extension CurlFailure {
         self.reply.map { " (\($0.code) \(self.shown($0.text)))" } ?? ""
     }
 
-    /// Takes out what the other side must not put before an operator: control characters, length, and our secrets.
+    /// Sanitizes the peer's text for operators: removes control characters and our secrets, and limits its length.
     private func shown(_ text: String) -> String {
         var text = String(
             String.UnicodeScalarView(text.unicodeScalars.filter { $0.properties.generalCategory != .control })

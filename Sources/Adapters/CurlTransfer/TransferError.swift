@@ -1,28 +1,29 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a request or a mail got no complete answer.
+/// The reason that a request or mail got no complete response.
 ///
-/// An HTTP status of 500 is not an error here: it is an ``HTTPResponse``. A refusal by a mail server is one, because
-/// then there is no receipt.
+/// An HTTP status of 500 is an ``HTTPResponse`` and not an error. A mail server's refusal is an error, because there is
+/// no receipt.
 package struct TransferError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
-        /// Nothing accepts connections there.
+        /// The connection was refused.
         case refused
-        /// The network does not carry anything there, which says nothing about who is there.
+        /// The network path failed, so the state of the server is unknown.
         case unreachable
         case timedOut
         case nameNotFound
-        /// No encryption, or not with somebody we trust.
+        /// TLS could not be established, or the server is not trusted.
         case tlsFailed
         case authenticationFailed
-        /// The mail server said no, with this reply code.
+        /// The mail server rejected the mail with this reply code.
         case rejected(status: Int)
         /// The answer, or the message, exceeds its limit.
         case tooLarge
         case cancelled
         case badURL
-        /// What was asked cannot be sent: a line break in a header, no recipient, a lone LF in a mail.
+        /// The request is invalid, for example because of a line break in a header, no recipient, or a lone LF in a
+        /// mail.
         case badRequest
         /// The connection ended before the answer did.
         case connectionLost
@@ -34,17 +35,17 @@ package struct TransferError: Error, Hashable, Sendable, CustomStringConvertible
     }
 
     package var code: Code
-    /// What happened and what an operator can do about it, with the target named.
+    /// A description of the error and what an operator can do about it, including the target.
     ///
-    /// Never holds a password, a header, or more of a URL than scheme, host and port.
+    /// It never contains a password, a header, or more of a URL than its scheme, host and port.
     package var message: String
     /// Scheme, host and port, or a socket's path; empty if the URL could not be read.
     package var host: String
     /// Whether trying again, unchanged, might succeed.
     package var isRetriable: Bool
-    /// Whether the other side may have acted on what we sent, though we got no answer.
+    /// Whether the peer may have acted on the request although no response arrived.
     ///
-    /// When this is `false`, repeating cannot do something twice.
+    /// If this is `false`, a retry cannot cause a duplicate.
     package var requestMayHaveArrived: Bool
 
     package init(

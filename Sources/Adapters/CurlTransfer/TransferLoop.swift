@@ -4,22 +4,24 @@
 internal import CLibcurl
 internal import Glibc
 
-/// What the driver's thread does: admits transfers, lets libcurl work, and settles what is finished.
+/// The driver thread's loop, which admits transfers, runs libcurl and settles finished transfers.
 ///
-/// Lives on that thread alone.
+/// It is confined to that thread.
 @safe final class TransferLoop {
-    /// Longest sleep without an event, in milliseconds; libcurl's own timers shorten it, and nothing depends on it.
+    /// The maximum poll timeout in milliseconds. libcurl's timers shorten it, and no behaviour depends on it.
     private static let longestPollMilliseconds: Int32 = 1000
     /// Pause after a failed poll, in milliseconds, so that a broken descriptor cannot occupy the whole processor.
     private static let pauseAfterFailedPollMilliseconds: Int32 = 20
-    /// Longest delay until a transfer that waits for a place notices that its time is over.
+    /// The maximum delay until a queued transfer's timeout is detected.
     private static let waitingSweepMilliseconds: Int32 = 50
 
     private let driver: TransferDriver
     private let multi: UnsafeMutableRawPointer?
     private var waiting: [Transfer] = []
     private var live: [UInt: EasyHandle] = [:]
-    /// Handles between two transfers; together with `live` never more than the concurrency limit.
+    /// The idle handles.
+    ///
+    /// Together with `live` they never exceed the concurrency limit.
     private var idle: [EasyHandle] = []
 
     init(driver: TransferDriver, multi: UnsafeMutableRawPointer?) {

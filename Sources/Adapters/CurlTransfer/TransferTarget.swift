@@ -3,18 +3,18 @@
 
 internal import CLibcurl
 
-/// The part of a URL that may be shown, and the checks that come before anything is sent.
+/// A validated URL, and the part of it that is safe to display.
 struct TransferTarget: Hashable, Sendable {
     let scheme: String
     let host: String
-    /// Scheme, host and port: all of a URL that an error may show.
+    /// The scheme, host and port, which are all that an error may show.
     ///
-    /// A user and password stand before the host, and for a chat webhook the path is the secret.
+    /// The rest may be secret: credentials precede the host, and a chat webhook's path is its token.
     let origin: String
-    /// The secret parts of the URL, for scrubbing texts of the other side.
+    /// The secret parts of the URL, for redacting the peer's texts.
     let secrets: [String]
 
-    /// Longest URL that is accepted, in bytes.
+    /// The maximum URL length in bytes.
     static let lengthLimit = 8192
 
     init(_ url: String, schemes: [String]) throws(TransferError) {
@@ -52,7 +52,7 @@ struct TransferTarget: Hashable, Sendable {
     }
 }
 
-/// A URL taken apart by libcurl, so that we and it never disagree about which host is meant.
+/// A URL parsed by libcurl, so that we always agree with libcurl about its host.
 @safe private struct URLParts: ~Copyable {
     private let handle: OpaquePointer
 

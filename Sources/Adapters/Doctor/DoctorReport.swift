@@ -1,22 +1,24 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What was found out about the store, without locking it and without writing.
+/// Facts about the store, gathered without locking or writing it.
 package struct StoreFacts: Hashable, Sendable {
     package enum State: Hashable, Sendable {
-        /// No engine has made it yet.
+        /// The store has not been created yet.
         case missing(nearest: String, isWritable: Bool)
         case refused(String)
-        /// *In doubt* are runs that have ended and left something to be settled.
+        /// The store exists.
+        ///
+        /// `inDoubt` counts the ended runs that still need to be resolved.
         case there(schema: Int, runs: Int, unfinished: Int, inDoubt: Int = 0)
     }
 
     package var folder: String
     package var state: State
-    /// The process of the engine that has it now.
+    /// The process id of the engine that holds the store.
     package var engine: Int32?
     package var freeBytes: Int64?
-    /// Who holds everything back, since when and why, if somebody does.
+    /// A description of the active freeze, with its author, time and reason.
     package var freeze: String?
 
     package init(folder: String, state: State, engine: Int32? = nil, freeBytes: Int64? = nil, freeze: String? = nil) {
@@ -29,7 +31,9 @@ package struct StoreFacts: Hashable, Sendable {
 }
 
 package struct StoreFinding: Hashable, Sendable {
-    /// A run of some thousand records has a few megabytes, and a full disk stops every run.
+    /// The minimum free space.
+    ///
+    /// A run with a few thousand records takes a few megabytes, and a full disk stops every run.
     package static let leastFreeBytes: Int64 = 128 << 20
 
     package var facts: StoreFacts
@@ -73,7 +77,7 @@ package struct StoreFinding: Hashable, Sendable {
         }
     }
 
-    /// The store on one line.
+    /// A one-line summary of the store.
     package var summary: String {
         var parts: [String] = []
         switch self.facts.state {
@@ -96,7 +100,7 @@ package struct StoreFinding: Hashable, Sendable {
     }
 }
 
-/// A channel, and the variables of the environment that it wants and nobody has set.
+/// A channel, with the environment variables that it needs and that are not set.
 package struct ChannelFacts: Hashable, Sendable {
     package var name: String
     package var kind: String
@@ -126,11 +130,11 @@ package struct ChannelFacts: Hashable, Sendable {
     }
 }
 
-/// All that was looked at.
+/// The results of all checks.
 package struct DoctorReport: Hashable, Sendable {
     package var libraries: [LibraryFinding]
     package var hosts: [HostFinding]
-    /// Nothing when there is no configuration to say where it is.
+    /// `nil` if there is no configuration that locates the store.
     package var store: StoreFinding?
     package var channels: [ChannelFacts]
     /// The check of the cluster id in ZooKeeper; `nil` without ZooKeeper members.
@@ -152,7 +156,7 @@ package struct DoctorReport: Hashable, Sendable {
         self.clusterID = clusterID
     }
 
-    /// Everything but what is fine, in the order in which it was looked at.
+    /// All findings that are not fine, in check order.
     package var findings: [Finding] {
         let all =
             self.libraries.map(\.finding) + self.hosts.flatMap(\.findings) + (self.store?.findings ?? [])

@@ -1,14 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a thing that was looked at is.
+/// The result grade of a check.
 package enum Grade: String, Hashable, Sendable, Comparable, CaseIterable {
     case fine
-    /// Worth knowing, and nothing to be done about.
+    /// Informational; no action is needed.
     case note
-    /// Nobody could find out.
+    /// The check could not determine the state.
     case unknown
-    /// Something is to be done.
+    /// Action is needed.
     case wrong
 
     package static func < (left: Grade, right: Grade) -> Bool {
@@ -16,7 +16,7 @@ package enum Grade: String, Hashable, Sendable, Comparable, CaseIterable {
     }
 }
 
-/// What was found out about one thing, in words, and what to do about it.
+/// The result of one check, with a description and a suggested fix.
 package struct Finding: Hashable, Sendable {
     /// A host, a library, a channel, or the store.
     package var subject: String
@@ -31,7 +31,7 @@ package struct Finding: Hashable, Sendable {
         self.cure = cure
     }
 
-    /// Splits a message as our errors are written: what happened, then `; ` and what to do.
+    /// Creates a finding from an error message of the form `problem; fix`.
     package init(_ subject: String, _ grade: Grade, message: String) {
         guard let end = message.firstIndex(of: ";") else {
             self.init(subject, grade, message)

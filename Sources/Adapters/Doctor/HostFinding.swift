@@ -3,33 +3,37 @@
 
 package import RunVocabulary
 
-/// What is looked at on the way to a host, in this order: each rests on the one before.
+/// The checks of a host, in order.
+///
+/// Each depends on the previous one.
 package enum HostCheck: String, Hashable, Sendable, CaseIterable {
     case name
     case tcp
     case key
     case login
     case shell
-    /// What commands with receipts need of the host: Linux' `/proc` and `setsid`.
+    /// The requirements for commands with receipts: Linux's `/proc` and `setsid`.
     case needs
     case receipts
     case space
     case clock
 
-    /// Those that come before it.
+    /// The preceding checks.
     package var earlier: [HostCheck] {
         Array(Self.allCases.prefix { $0 != self })
     }
 }
 
-/// What came of asking one host.
+/// The result of checking one host.
 package struct HostFacts: Hashable, Sendable {
     package enum Visit: Hashable, Sendable {
         /// The configuration does not say how commands reach it.
         case noAccess
-        /// Its turn did not come before the time was up.
+        /// The time limit passed before this host was checked.
         case notAsked(Milliseconds)
-        /// The checks of `passed` are fine; of the others nothing is known.
+        /// A check failed.
+        ///
+        /// Those in `passed` succeeded, and the others are unknown.
         case stopped(at: HostCheck, passed: [HostCheck], says: String)
         case answered(HostAnswer)
     }
@@ -43,12 +47,12 @@ package struct HostFacts: Hashable, Sendable {
     }
 }
 
-/// What a host says of itself.
+/// The information that a host reports about itself.
 package struct HostAnswer: Hashable, Sendable {
     package var shell: String
-    /// What a command with a receipt would be refused for, and which check that is.
+    /// The reason that a command with a receipt would be refused, and the check that it belongs to.
     package var refusal: HostRefusal?
-    /// The folder of receipts, and the nearest folder above it that is there.
+    /// The receipt directory, and its nearest existing ancestor.
     package var folder: String
     package var nearest: String
     package var isWritable: Bool
@@ -95,15 +99,19 @@ package struct HostRefusal: Hashable, Sendable {
     }
 }
 
-/// Where we draw the line.
+/// The thresholds of the host checks.
 package enum HostLimits {
-    /// Receipts are small; a command's output is kept beside them up to a megabyte a stream.
+    /// The minimum free space.
+    ///
+    /// Receipts are small, but up to a megabyte of each output stream is kept beside them.
     package static let leastFreeKibibytes: Int64 = 64 << 10
-    /// No promise rests on a host's clock, but its logs and certificates do.
+    /// The maximum clock skew.
+    ///
+    /// Our guarantees do not depend on a host's clock, but its logs and certificates do.
     package static let mostSecondsAside = 10.0
 }
 
-/// A host, check by check.
+/// The findings for one host, by check.
 package struct HostFinding: Hashable, Sendable {
     package struct Mark: Hashable, Sendable {
         package var grade: Grade
@@ -244,7 +252,7 @@ package struct HostFinding: Hashable, Sendable {
 package enum ByteCount {
     private static let units = ["B", "KiB", "MiB", "GiB", "TiB"]
 
-    /// `12 GiB`: as exact as a table needs.
+    /// Formats a size for a table, such as `12 GiB`.
     package static func text(_ bytes: Int64) -> String {
         var count = bytes
         var unit = 0

@@ -1,30 +1,34 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A defect of a library that can hurt us, and where it is fixed.
+/// A known library defect that can affect Selfheal, and the versions that fix it.
 ///
-/// The list is short on purpose: it has what touches the parts that we call, and what is known well enough to be said. That a library is
-/// not named here proves nothing about it.
+/// The list is deliberately short: it covers only well-documented defects in the code that we call. A library that is
+/// not listed may still have defects.
 package struct KnownDefect: Hashable, Sendable {
-    /// When this table was last gone through.
+    /// The date of this table's last review.
     package static let asOf = "2026-11"
 
     package var library: Library
     package var id: String
     package var what: String
-    /// The first version that has it; without one, all before the fix do.
+    /// The first affected version, or `nil` if all versions before the fix are affected.
     package var since: UpstreamVersion?
-    /// Releases of older branches that have the fix, and so have their successors of the same branch.
+    /// The releases of older branches that contain the fix.
+    ///
+    /// Later releases of those branches contain it too.
     package var fixedIn: [UpstreamVersion]
-    /// The release from which on every one has the fix; nil when nobody told us.
+    /// The release from which all versions contain the fix, or `nil` if that is unknown.
     package var fixedSince: UpstreamVersion?
-    /// The first revision of Debian 12's package with the fix; nil when there is none that we know of.
+    /// The first Debian 12 package revision with the fix, or `nil` if none is known.
     package var debian12: DebianVersion?
-    /// Why it does not reach us, where it does not.
+    /// The reason that the defect does not affect Selfheal, if it does not.
     package var noHarm: String?
 
-    /// A distribution adds fixes without changing the version, so its own revision is what counts; without one, only a version that
-    /// has the fix by itself proves something.
+    /// Returns whether a library has this defect.
+    ///
+    /// Distributions backport fixes without changing the version, so the package revision decides. Without a revision,
+    /// only an upstream version with the fix is conclusive.
     package func state(of facts: LibraryFacts, on distribution: Distribution) -> DefectState {
         if case .debian(_, let revision) = facts.package, distribution == .debian12, let fix = self.debian12 {
             return revision < fix ? .open : .fixed
@@ -38,7 +42,7 @@ package struct KnownDefect: Hashable, Sendable {
         if isBefore || isAfter || isInBranch {
             return .fixed
         }
-        // What reaches nobody here need not be known any better.
+        // A defect that does not affect us needs no exact answer.
         return self.noHarm == nil ? .unknown : .open
     }
 }

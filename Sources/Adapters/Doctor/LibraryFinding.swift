@@ -13,9 +13,9 @@ package enum Library: String, Hashable, Sendable, CaseIterable {
 /// A library as it is loaded into this process.
 package struct LibraryFacts: Hashable, Sendable {
     package var library: Library
-    /// What the library says of itself when it is asked; nil when nobody could be asked.
+    /// The version that the library reports, or `nil` if it could not be queried.
     package var version: String?
-    /// What else belongs to it: with libcurl, what does its TLS.
+    /// An associated component, such as libcurl's TLS library.
     package var with: String?
     package var package: PackageFacts
 
@@ -27,15 +27,15 @@ package struct LibraryFacts: Hashable, Sendable {
     }
 }
 
-/// Where a loaded library comes from.
+/// The origin of a loaded library.
 package enum PackageFacts: Hashable, Sendable {
     case debian(name: String, revision: DebianVersion)
-    /// The file is there, and no package has brought it.
+    /// The file belongs to no package.
     case none(file: String)
     case unknown(because: String)
 }
 
-/// The distribution's own name and that of its release, as `/etc/os-release` has them.
+/// The distribution's id and release, from `/etc/os-release`.
 package struct Distribution: Hashable, Sendable {
     package var id: String
     package var codename: String
@@ -60,12 +60,12 @@ package struct Distribution: Hashable, Sendable {
     }
 }
 
-/// A library with what is known against it.
+/// A library and its known defects.
 package struct LibraryFinding: Hashable, Sendable {
     package var facts: LibraryFacts
     package var defects: [DefectFinding]
 
-    /// Every defect that we know of, judged for this library.
+    /// Evaluates every known defect for this library.
     package init(_ facts: LibraryFacts, on distribution: Distribution) {
         self.facts = facts
         self.defects = KnownDefect.all.filter { $0.library == facts.library }.map { defect in

@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A version as upstream projects number theirs: whole numbers with dots between.
+/// An upstream version number: integers separated by dots.
 package struct UpstreamVersion: Hashable, Sendable, Comparable, CustomStringConvertible, ExpressibleByStringLiteral {
     package let numbers: [Int]
 
-    /// The version that a text begins with: of `0.10.6/openssl/zlib` it is 0.10.6.
+    /// Parses the version at the start of a text, such as 0.10.6 in `0.10.6/openssl/zlib`.
     package init?(of text: String) {
         let head = text.prefix { $0 == "." || ("0"..."9").contains($0) }
         let numbers = head.split(separator: ".").map { Int($0) }
@@ -23,7 +23,7 @@ package struct UpstreamVersion: Hashable, Sendable, Comparable, CustomStringConv
         self.numbers.map(String.init).joined(separator: ".")
     }
 
-    /// `3.0` of 3.0.19: what fixes are made for without changing anything else.
+    /// The maintenance branch, such as `3.0` for 3.0.19.
     var branch: [Int] { Array(self.numbers.prefix(2)) }
 
     package static func < (left: Self, right: Self) -> Bool {
@@ -31,9 +31,10 @@ package struct UpstreamVersion: Hashable, Sendable, Comparable, CustomStringConv
     }
 }
 
-/// A version of a Debian package, in the order that `dpkg` puts them.
+/// A Debian package version, ordered as `dpkg` orders it.
 ///
-/// Numbers count as numbers, letters come before other signs, and `~` before everything, even the end: `1.0~rc1` is older than `1.0`.
+/// Numbers compare numerically, letters sort before other characters, and `~` sorts before everything, even the end:
+/// `1.0~rc1` is older than `1.0`.
 package struct DebianVersion: Hashable, Sendable, Comparable, CustomStringConvertible, ExpressibleByStringLiteral {
     package let text: String
 
@@ -96,7 +97,7 @@ package struct DebianVersion: Hashable, Sendable, Comparable, CustomStringConver
         (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
     }
 
-    /// Where a number begins, and at the end, nothing weighs.
+    /// Returns a character's sort weight, which is zero for a digit and for the end.
     private static func weight(_ byte: UInt8?) -> Int {
         guard let byte, !self.isDigit(byte) else {
             return 0
@@ -110,7 +111,7 @@ package struct DebianVersion: Hashable, Sendable, Comparable, CustomStringConver
         return isLetter ? Int(byte) : Int(byte) + 256
     }
 
-    /// Without leading zeros, so that longer is larger.
+    /// Consumes a number and returns it without leading zeros, so that a longer one is larger.
     private static func takeNumber(_ bytes: inout ArraySlice<UInt8>) -> [UInt8] {
         let digits = bytes.prefix { self.isDigit($0) }
         bytes = bytes.dropFirst(digits.count)

@@ -5,9 +5,9 @@ package import Doctor
 import Subprocess
 import SystemPackage
 
-/// Finds the files of the libraries in this process, and asks the package manager whose they are.
+/// Finds this process's library files, and asks the package manager which packages own them.
 package struct LoadedLibraries: Sendable {
-    /// How long the package manager may take for one question.
+    /// The timeout for one package manager query.
     private static let patience = Duration.seconds(20)
     private static let answerLimit = 64 << 10
 
@@ -22,12 +22,12 @@ package struct LoadedLibraries: Sendable {
         self.files = Set(paths).sorted()
     }
 
-    /// The package that has brought a library.
+    /// Returns the package that installed a library.
     package func package(of library: Library) async -> PackageFacts {
         guard let file = self.files.first(where: { Self.name($0).hasPrefix(library.fileName) }) else {
             return .unknown(because: "\(library.fileName)* is not loaded")
         }
-        // Files may be known by the name they had before /lib became a link to /usr/lib.
+        // A file may be registered under its path from before /lib became a link to /usr/lib.
         guard let owner = await Self.ask(["--search", "*/\(Self.name(file))"]) else {
             return .unknown(because: "dpkg-query is missing or did not respond")
         }
@@ -40,7 +40,7 @@ package struct LoadedLibraries: Sendable {
         return .debian(name: String(package.prefix { $0 != ":" }), revision: DebianVersion(revision))
     }
 
-    /// `libssh-4:amd64: /usr/lib/x86_64-linux-gnu/libssh.so.4.9.6`, perhaps among others of that name.
+    /// Finds a file's package in output lines such as `libssh-4:amd64: /usr/lib/x86_64-linux-gnu/libssh.so.4.9.6`.
     static func owner(of file: String, in answer: String) -> String? {
         let names = Set([file, file.hasPrefix("/usr/") ? String(file.dropFirst(4)) : "/usr\(file)"])
         for line in answer.split(separator: "\n") {
@@ -58,7 +58,7 @@ package struct LoadedLibraries: Sendable {
         String(path.split(separator: "/").last ?? "")
     }
 
-    /// What the program printed, even if it found nothing; nil when it could not be asked.
+    /// Returns the program's output, even if it found nothing, or `nil` if it could not be run.
     private static func ask(_ words: [String]) async -> String? {
         await withTaskGroup(of: String?.self) { group in
             group.addTask {
@@ -81,7 +81,7 @@ package struct LoadedLibraries: Sendable {
 }
 
 extension Library {
-    /// How the file is called, up to its version.
+    /// The file name, without its version.
     fileprivate var fileName: String {
         switch self {
         case .libssh: "libssh.so"

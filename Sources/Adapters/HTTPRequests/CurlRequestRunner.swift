@@ -10,16 +10,18 @@ package import RunVocabulary
 import SecretSources
 import Synchronization
 
-/// Sends the requests of runs by libcurl.
+/// Sends runs' HTTP requests with libcurl.
 package final class CurlRequestRunner: RequestRunner {
-    /// Longest time for a connection; a request that cannot even connect was not sent.
+    /// The connect timeout.
+    ///
+    /// A request that never connected was not sent.
     private static let connectLimit = Milliseconds.seconds(10)
-    /// Name under which a repeated request is recognised by the other side.
+    /// The header by which the server recognizes a repeated request.
     package static let keyHeader = "Idempotency-Key"
 
     private struct State {
         var underWay: [EffectID: Task<CommandReport, Never>] = [:]
-        /// Also what is not under way yet: tasks start in any order.
+        /// The stopped requests, including those that have not started yet, because tasks start in any order.
         var stopped: Set<EffectID> = []
     }
 
@@ -59,7 +61,9 @@ package final class CurlRequestRunner: RequestRunner {
         return task != nil
     }
 
-    /// What was sent in an earlier life already (*repeated*) is not made unsent by a failure to send it now.
+    /// Sends a request.
+    ///
+    /// If it was already sent before an engine restart (`isRepeated`), a failure now does not make it unsent.
     private func perform(_ act: Action, isRepeated: Bool) async -> CommandReport {
         guard case .request(let request) = act.command else {
             return CommandReport(.notSent(reason: "it is not a request"))
@@ -122,7 +126,7 @@ package final class CurlRequestRunner: RequestRunner {
     }
 
     private static func report(_ error: TransferError, of act: Action, isRepeated: Bool) -> CommandReport {
-        // Where sending it again does no harm, nobody has to find out whether it arrived.
+        // A request that is harmless to repeat is never in doubt.
         guard act.effectClass.changesTheWorld, act.repeating != .safe else {
             if error.code == .timedOut {
                 return CommandReport(.timedOut)
@@ -135,7 +139,9 @@ package final class CurlRequestRunner: RequestRunner {
         return CommandReport(.inDoubt(reason: error.message))
     }
 
-    /// What is said of a request that was stopped; an answer that came before is the truth about it.
+    /// Converts the report of a stopped request.
+    ///
+    /// A response that arrived first is kept.
     private static func stopped(_ report: CommandReport) -> CommandReport {
         switch report.ending {
         case .notSent, .timedOut, .exited(status: 0): CommandReport(.stopped)

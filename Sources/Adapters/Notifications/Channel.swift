@@ -4,9 +4,11 @@
 internal import CurlTransfer
 internal import RunVocabulary
 
-/// One way to reach people, tried once at a time; ``NotificationService`` repeats.
+/// A notification channel.
+///
+/// It makes single attempts, and ``NotificationService`` retries them.
 protocol Channel: Sendable {
-    /// Hands over one notice and returns what the other side had to remark, if anything.
+    /// Delivers one notice and returns the receiver's remark, if any.
     func send(_ notice: Notice, timeout: Duration) async throws(ChannelFailure) -> String?
     /// The channel for the next attempt after this failure.
     func retrying(after failure: ChannelFailure) -> any Channel
@@ -31,9 +33,9 @@ package enum ChannelCheck: Hashable, Sendable {
     case failed(String)
 }
 
-/// Why one attempt came to nothing.
+/// The reason that one delivery attempt failed.
 struct ChannelFailure: Error, Hashable, Sendable {
-    /// What happened, with the target named and without anything secret.
+    /// A description of the failure, including the target and without secrets.
     var message: String
     var isRetriable: Bool
     /// How long the other side asks us to wait.
@@ -56,7 +58,7 @@ extension ChannelFailure {
         )
     }
 
-    /// What an HTTP receiver's answer means, or `nil` if it took the notice.
+    /// Creates a failure from an HTTP response, or returns `nil` if the receiver accepted the notice.
     init?(_ response: HTTPResponse, from host: String, secrets: [Secret<String>], at unixSeconds: Int64) {
         guard !(200..<300).contains(response.status) else { return nil }
         let words = Self.words(of: response, without: secrets)
@@ -87,7 +89,7 @@ extension ChannelFailure {
         }
     }
 
-    /// The beginning of the answer, since receivers say in it what they dislike.
+    /// Returns the start of the response body, where receivers explain a rejection.
     private static func words(of response: HTTPResponse, without secrets: [Secret<String>]) -> String {
         var text = SanitizedText.line(String(decoding: response.body.prefix(2000), as: UTF8.self), limit: 2000)
         for secret in secrets.map({ $0.reveal() }).sorted(by: { $0.count > $1.count }) where !secret.isEmpty {

@@ -4,7 +4,7 @@
 package import CurlTransfer
 package import RunPlan
 
-/// What is wrong with one channel's configuration.
+/// An error in one channel's configuration.
 struct ChannelProblem: Error, Hashable, Sendable {
     let message: String
 
@@ -13,9 +13,9 @@ struct ChannelProblem: Error, Hashable, Sendable {
     }
 }
 
-/// The channels by their names, checked.
+/// The validated channels, by name.
 package struct ChannelDirectory: Sendable {
-    /// Why a configuration was refused, channel by channel in the order of their names.
+    /// The configuration errors, sorted by channel name.
     package struct Invalid: Error, Hashable, Sendable, CustomStringConvertible {
         package struct Problem: Hashable, Sendable {
             package var channel: String
@@ -31,7 +31,7 @@ package struct ChannelDirectory: Sendable {
 
     struct Entry: Sendable {
         let channel: any Channel
-        /// Places of this channel alone, so that a slow one delays no other.
+        /// The channel's own concurrency limiter, so that a slow channel delays no other.
         let places: DeliveryLimiter
         let pacer = DeliveryPacer()
     }

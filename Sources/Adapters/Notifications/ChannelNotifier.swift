@@ -6,7 +6,7 @@ package import RunPlan
 import RunPorts
 package import RunVocabulary
 
-/// Tells people over the channels of the configuration.
+/// Sends notifications over the configured channels.
 package struct ChannelNotifier: Notifier {
     private let service: NotificationService
 
@@ -31,7 +31,7 @@ package struct ChannelNotifier: Notifier {
         return await self.deliver(message, to: notice.channels)
     }
 
-    /// What is told of the engine as a whole, and belongs to no run.
+    /// A notification about the engine as a whole, which belongs to no run.
     package struct Announcement: Sendable {
         let id: String
         let runbook: String

@@ -3,11 +3,13 @@
 
 internal import Synchronization
 
-/// How many deliveries of one channel happen at once, and the line of those that wait.
+/// Limits the concurrent deliveries of one channel, and queues the rest.
 final class DeliveryLimiter: Sendable {
-    /// Deliveries under way at the same time.
+    /// The maximum number of concurrent deliveries.
     static let limit = 4
-    /// Deliveries in line; the next one is turned away.
+    /// The maximum number of queued deliveries.
+    ///
+    /// Further ones are rejected.
     static let waitingLimit = 64
 
     enum Entrance: Hashable, Sendable {
@@ -24,19 +26,19 @@ final class DeliveryLimiter: Sendable {
 
     private struct State {
         var free = DeliveryLimiter.limit
-        /// Everybody who waits or is about to.
+        /// The number of deliveries that are queued or about to be.
         var inLine = 0
         var waiters: [Waiter] = []
-        /// Those who were cancelled before they stood in line.
+        /// The waiters that were cancelled before they joined the queue.
         var cancelled: Set<Int> = []
         var nextNumber = 0
     }
 
     private let state = Mutex(State())
 
-    /// Takes a place, waiting in line for no longer than `patience`.
+    /// Acquires a slot, waiting for at most `patience`.
     ///
-    /// Whoever gets ``Entrance/entered`` must call ``leave()``.
+    /// A caller that gets ``Entrance/entered`` must call ``leave()``.
     func enter<C: Clock<Duration>>(patience: Duration, clock: C) async -> Entrance {
         let isFree = self.state.withLock { state -> Bool? in
             if state.free > 0 {
@@ -61,14 +63,14 @@ final class DeliveryLimiter: Sendable {
             }
             let first = await group.next() ?? .cancelled
             group.cancelAll()
-            // A place may have become free in the very moment in which patience ended; then it is ours to give back.
+            // A slot may have been granted just as the wait timed out. The caller then owns it and must release it.
             let second = await group.next() ?? .cancelled
             if first == .entered || second == .entered { return .entered }
             return Task.isCancelled ? .cancelled : .timedOut
         }
     }
 
-    /// Gives the place to the first in line.
+    /// Releases the slot to the first waiter.
     func leave() {
         let next = self.state.withLock { state -> Waiter? in
             guard state.waiters.isEmpty else { return state.waiters.removeFirst() }
@@ -84,7 +86,7 @@ final class DeliveryLimiter: Sendable {
             state.nextNumber += 1
             return state.nextNumber
         }
-        // Cancelled when the place was granted already: nobody will ask for the note.
+        // Remove the entry of a task that was cancelled after its slot was granted, because nothing else would.
         defer { self.state.withLock { _ = $0.cancelled.remove(number) } }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in

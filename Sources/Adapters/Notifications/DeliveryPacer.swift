@@ -3,9 +3,9 @@
 
 internal import Synchronization
 
-/// Spaces the messages of one channel, and holds all of them back while the receiver limits our rate.
+/// Spaces the messages of one channel, and delays all of them while the receiver limits our rate.
 ///
-/// Moments are durations since the start of the ``NotificationService``.
+/// Times are durations since the start of the ``NotificationService``.
 final class DeliveryPacer: Sendable {
     private let nextSend = Mutex(Duration.zero)
 

@@ -5,10 +5,10 @@ internal import Dispatch
 internal import Glibc
 internal import RunVocabulary
 
-/// One JSON line per notice at the end of a file, for practice and for tests.
+/// Appends one JSON line per notice to a file, for the lab and for tests.
 struct FileChannel: Channel {
     private let path: String
-    /// Disks can be slow, and Swift's own threads are few.
+    /// A queue that keeps slow disk writes off Swift's cooperative thread pool.
     private let queue: DispatchQueue
 
     init(path: String) throws(ChannelProblem) {
@@ -49,7 +49,7 @@ struct FileChannel: Channel {
         .failed("cannot write to '\(self.path)' (\(Self.reason(code))); check the path and its permissions")
     }
 
-    /// Returns what went wrong, if anything did.
+    /// Appends a line and returns the failure, if any.
     private static func append(_ line: [UInt8], to path: String) -> ChannelFailure? {
         // Our own stderr may be a socket, which cannot be opened by name. Not waiting for a reader, in case the path is
         // a pipe.
@@ -65,7 +65,7 @@ struct FileChannel: Channel {
             let count = rest.withUnsafeBytes { write(file, $0.baseAddress, $0.count) }
             if count < 0, errno == EINTR { continue }
             guard count > 0 else {
-                // Part of the line may stand there.
+                // Part of the line may have been written.
                 let message =
                     "cannot write to '\(path)' (\(Self.reason(errno))); check the free disk space and the file"
                 return ChannelFailure(message: message, isRetriable: false, mayHaveArrived: rest.count < line.count)

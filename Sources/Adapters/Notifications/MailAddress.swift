@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Somebody who sends or gets mail: `ada@example.org`, or `Ada Lovelace <ada@example.org>`.
+/// A mail address, such as `ada@example.org` or `Ada Lovelace <ada@example.org>`.
 struct MailAddress: Hashable, Sendable {
-    /// Longest address in bytes.
+    /// The maximum length in bytes.
     private static let lengthLimit = 254
 
     let name: String?
     let address: String
     let domain: String
 
-    /// `nil` for anything that a mail server or reader could take for something else.
+    /// Fails for any text that a mail server or client could misinterpret.
     init?(_ text: String) {
         let (name, address) = Self.parts(text)
         guard address.utf8.count <= Self.lengthLimit, let at = address.lastIndex(of: "@") else { return nil }
@@ -22,7 +22,7 @@ struct MailAddress: Hashable, Sendable {
         self.domain = String(domain)
     }
 
-    /// As it stands in a header.
+    /// The address formatted for a header.
     var headerText: String {
         self.name.map { "\(MailText.phrase($0)) <\(self.address)>" } ?? self.address
     }
@@ -36,7 +36,9 @@ struct MailAddress: Hashable, Sendable {
         return (String(name), text[text.index(after: open)...].dropLast())
     }
 
-    /// The characters of an atom and dots (RFC 5322 section 3.2.3); quoted local parts are not worth their trouble.
+    /// Whether the text is a valid local part: atom characters and dots (RFC 5322 section 3.2.3).
+    ///
+    /// Quoted local parts are not supported.
     private static func isLocal(_ text: Substring) -> Bool {
         !text.isEmpty
             && text.utf8.allSatisfy { byte in

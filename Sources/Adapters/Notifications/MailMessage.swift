@@ -19,13 +19,13 @@ struct MailMessage: Hashable, Sendable {
         head += MailText.header("Subject", "[\(severity)] \(notice.title)")
         head += "Date: \(CivilDateTime(unixMilliseconds: notice.unixMilliseconds).rfc5322)\r\n"
         head += "Message-ID: <\(Self.identifier("notice", noticeID))@\(sender.domain)>\r\n"
-        // All notices of a run hang on one thread, though none of them starts it.
+        // All notices of a run reference one root id, so that mail clients thread them. No message has that id.
         head += "References: <\(Self.identifier("run", runID))@\(sender.domain)>\r\n"
         head += MailText.header("X-Selfheal-Notice", notice.id)
         head += MailText.header("X-Selfheal-Run", notice.run)
         head += "X-Selfheal-Severity: \(severity)\r\n"
         if notice.severity == .critical { head += "Importance: high\r\n" }
-        // Out-of-office replies to a machine help nobody (RFC 3834).
+        // Suppress out-of-office replies (RFC 3834).
         head += "Auto-Submitted: auto-generated\r\n"
         head += "MIME-Version: 1.0\r\n"
         head += "Content-Type: text/plain; charset=utf-8\r\n"
@@ -33,7 +33,7 @@ struct MailMessage: Hashable, Sendable {
         self.bytes = Array(head.utf8) + MailText.quotedPrintable(notice.plainText)
     }
 
-    /// A name for the left of the `@` in a message's identifier, different for different ids.
+    /// Returns the left part of a message id, which is unique for each `id`.
     private static func identifier(_ kind: String, _ id: String) -> String {
         var encoded: [UInt8] = []
         for byte in id.utf8 {
@@ -42,7 +42,7 @@ struct MailMessage: Hashable, Sendable {
             default: encoded += [UInt8(ascii: "=")] + MailText.hexadecimal(byte)
             }
         }
-        // A header line has to stay short; the digest is as distinct as the id.
+        // Header lines must stay short, and the digest is as unique as the id.
         let limit = 120
         let name =
             encoded.isEmpty || encoded.count > limit

@@ -3,22 +3,26 @@
 
 import RunVocabulary
 
-/// The encodings that carry any text through mail, whose lines are short and whose alphabet is ASCII.
+/// Encodes arbitrary text for mail, which needs short ASCII lines.
 enum MailText {
-    /// Longest line in bytes without its end (RFC 5322 section 2.1.1).
+    /// The maximum line length in bytes, without the line ending (RFC 5322 section 2.1.1).
     private static let lineLimit = 76
-    /// Most bytes of text in one encoded word: 60 characters in base64, 72 with the marks around it, and the limit is 75.
+    /// The maximum number of text bytes in one encoded word.
+    ///
+    /// That gives 60 Base64 characters, or 72 with the delimiters, and the limit is 75.
     private static let encodedWordBytes = 45
 
-    /// A header line of any text, folded; line breaks in the text become spaces, so that no second header can arise.
+    /// Returns a folded header line.
+    ///
+    /// Line breaks in the text become spaces, which prevents header injection.
     static func header(_ name: String, _ text: String) -> String {
         "\(name): \(Self.unstructured(text, indent: name.utf8.count + 2))\r\n"
     }
 
-    /// Text for a header that software does not take apart, such as a subject (RFC 5322 section 3.6.5, RFC 2047).
+    /// Encodes an unstructured header value, such as a subject (RFC 5322 section 3.6.5, RFC 2047).
     static func unstructured(_ text: String, indent: Int) -> String {
         let line = SanitizedText.line(text, limit: Notice.titleLimit * 2)
-        // Readers would decode what looks like an encoded word, so it must not look like one.
+        // Mail clients would decode text that looks like an encoded word, so such text must itself be encoded.
         let isPlain = line.utf8.allSatisfy { (0x20...0x7e).contains($0) } && !line.contains("=?")
         return isPlain ? Self.folded(line, indent: indent) : Self.encodedWords(line)
     }
@@ -73,7 +77,7 @@ enum MailText {
             for (index, byte) in bytes.enumerated() {
                 let isLast = index == bytes.count - 1
                 let piece = Self.quoted(byte, isLast: isLast)
-                // A soft break costs one more place, for its "=".
+                // A soft line break needs one more column for its "=".
                 if length + piece.count > Self.lineLimit - 1 {
                     result += Array("=\r\n".utf8)
                     length = 0
@@ -88,7 +92,7 @@ enum MailText {
 
     private static func quoted(_ byte: UInt8, isLast: Bool) -> [UInt8] {
         switch byte {
-        // White space at the end of a line gets lost on the way.
+        // Trailing white space may be stripped in transit.
         case 0x20 where !isLast, 0x09 where !isLast: [byte]
         case 0x21...0x3c, 0x3e...0x7e: [byte]
         default: [UInt8(ascii: "=")] + Self.hexadecimal(byte)

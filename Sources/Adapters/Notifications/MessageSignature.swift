@@ -5,10 +5,9 @@ import Crypto
 import FoundationEssentials
 package import RunVocabulary
 
-/// HMAC-SHA256 over a message and the moment of sending, by which a receiver knows who sent it and when.
+/// An HMAC-SHA256 signature of a message and its send time, which lets a receiver authenticate the sender.
 ///
-/// The moment is part of what is signed, so that a recorded message cannot be sent again later; receivers compare it
-/// with their own clock.
+/// The time is signed to prevent replay. Receivers compare it with their own clock.
 package enum MessageSignature {
     /// The value of `X-Selfheal-Signature`: `v1=` and the hexadecimal HMAC of `timestamp "." body`.
     package static func header(key: Secret<String>, unixSeconds: Int64, body: [UInt8]) -> String {

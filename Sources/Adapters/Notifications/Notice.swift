@@ -3,10 +3,10 @@
 
 internal import RunVocabulary
 
-/// One thing that people should hear of.
+/// A notification for operators.
 ///
-/// The texts may come from anywhere, a probed host included. Channels only ever see ``presentable``, which holds no
-/// control characters and no more than the limits below.
+/// Its texts are untrusted and may come from a probed host. Channels only see ``presentable``, which has no control
+/// characters and respects the limits below.
 package struct Notice: Hashable, Sendable {
     package enum Severity: String, Hashable, Sendable, CaseIterable {
         case info
@@ -25,17 +25,19 @@ package struct Notice: Hashable, Sendable {
         }
     }
 
-    /// Largest message in bytes; the rest is cut off, and a line says so.
+    /// The maximum message size in bytes.
+    ///
+    /// A longer message is truncated, and a final line says so.
     package static let messageLimit = 16 << 10
-    /// Longest title in bytes.
+    /// The maximum title length in bytes.
     package static let titleLimit = 200
-    /// Most facts, and the size of one in bytes.
+    /// The maximum number of facts, and the maximum size of each in bytes.
     package static let factCountLimit = 32
     package static let factLimit = 512
-    /// Longest name of a run, a runbook, a step or the notice itself.
+    /// The maximum length of the name of a run, runbook, step or notice.
     package static let nameLimit = 256
 
-    /// What makes a second delivery recognisable as such: the same notice keeps its id through every attempt.
+    /// The deduplication id, which stays the same across delivery attempts.
     package var id: String
     package var run: String
     package var runbook: String
@@ -44,7 +46,7 @@ package struct Notice: Hashable, Sendable {
     package var message: String
     package var step: String?
     package var facts: [Fact]
-    /// When it was decided to tell people, by the wall clock, in milliseconds since 1970.
+    /// The wall-clock time at which the notice was created, in Unix milliseconds.
     package var unixMilliseconds: Int64
 
     package init(
@@ -71,7 +73,7 @@ package struct Notice: Hashable, Sendable {
 }
 
 extension Notice {
-    /// The same notice with nothing in it that could do harm to a reader, a terminal or a protocol.
+    /// A sanitized copy that is safe for readers, terminals and protocols.
     package var presentable: Notice {
         var notice = self
         notice.id = SanitizedText.line(self.id, limit: Self.nameLimit)
@@ -92,7 +94,7 @@ extension Notice {
         return notice
     }
 
-    /// The id as a header can carry it: itself, or its digest if it is long or no plain ASCII.
+    /// The id in a form that fits a header: the id itself, or its digest if it is long or not plain ASCII.
     var deliveryKey: String {
         let isPlain = self.id.utf8.allSatisfy { (0x21...0x7e).contains($0) }
         let isShort = (1...Self.nameLimit).contains(self.id.utf8.count)
@@ -132,7 +134,7 @@ extension Notice {
     }
 }
 
-/// Makes texts of unknown origin fit to be shown.
+/// Sanitizes untrusted text for display.
 enum SanitizedText {
     /// One line: every line break and control character becomes a space.
     static func line(_ text: String, limit: Int) -> String {
@@ -160,7 +162,7 @@ enum SanitizedText {
         return left == 0 ? shown : "\(shown)\n… [cut: \(left) of \(text.utf8.count) bytes left out]"
     }
 
-    /// At most `limit` bytes, ending between two scalars, and how many bytes are left.
+    /// Returns a prefix of at most `limit` bytes that ends at a scalar boundary, and the number of bytes cut off.
     private static func prefix(of text: String, limit: Int) -> (Substring, left: Int) {
         guard text.utf8.count > limit else { return (text[...], 0) }
         var end = text.utf8.index(text.utf8.startIndex, offsetBy: limit)
@@ -171,7 +173,7 @@ enum SanitizedText {
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
         switch scalar.properties.generalCategory {
         case .control, .lineSeparator, .paragraphSeparator: true
-        // Marks that turn the reading direction around can make a text say something else than it does.
+        // Bidirectional control characters can make a text appear to say something else.
         default: (0x202A...0x202E).contains(scalar.value) || (0x2066...0x2069).contains(scalar.value)
         }
     }

@@ -1,10 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What became of one notice on one channel.
+/// The result of delivering one notice on one channel.
 package struct DeliveryReport: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
-        /// Taken by the other side; not necessarily read by anybody.
+        /// The receiver accepted the notice.
+        ///
+        /// It may not have been read.
         case delivered
         case failed(String)
         /// There is no channel of this name.
@@ -13,12 +15,11 @@ package struct DeliveryReport: Hashable, Sendable {
 
     package var channel: String
     package var outcome: Outcome
-    /// How often it was tried.
     package var attempts: Int
     package var duration: Duration
-    /// What the other side said although it took the notice, such as a recipient that it does not know.
+    /// A remark from a receiver that accepted the notice, such as an unknown recipient.
     package var remark: String?
-    /// Whether people may have been told although the delivery counts as failed.
+    /// Whether the notice may have arrived although the delivery counts as failed.
     package var mayHaveArrived: Bool
 
     package init(
@@ -40,22 +41,22 @@ package struct DeliveryReport: Hashable, Sendable {
     package var isDelivered: Bool { self.outcome == .delivered }
 }
 
-/// Delivers notices: to every channel at the same time, again if that may help, and never for longer than its policy allows.
+/// Delivers notices to all channels concurrently, with retries bounded by a policy.
 ///
-/// Delivery is at least once. An attempt whose answer got lost is repeated under the same id, which mail readers
-/// (`Message-ID`) and webhooks (`Idempotency-Key`) recognise. The service keeps nothing: what must survive a crash is
-/// the caller's to journal before and after.
+/// Delivery is at least once. An attempt whose response was lost is repeated with the same id, so that mail clients
+/// (`Message-ID`) and webhooks (`Idempotency-Key`) can deduplicate it. The service persists nothing, so the caller must
+/// journal anything that has to survive a crash.
 package struct NotificationService: Sendable {
-    /// How hard one channel is tried.
+    /// The retry policy for one channel.
     package struct Policy: Hashable, Sendable {
         package var attempts: Int
-        /// Time for all attempts and the pauses between them.
+        /// The total time for all attempts and the pauses between them.
         package var budget: Duration
-        /// Additional time for waiting in line and for the receiver's rate limit.
+        /// Additional time for queueing and for the receiver's rate limit.
         package var longestWait: Duration
-        /// Time for one attempt, if the budget has as much left.
+        /// The timeout of one attempt, limited by the remaining budget.
         package var attemptTimeout: Duration
-        /// Doubles with each attempt, up to the longest.
+        /// The first backoff delay, which doubles with each attempt up to `longestPause`.
         package var firstPause: Duration
         package var longestPause: Duration
 
@@ -96,9 +97,9 @@ package struct NotificationService: Sendable {
         return { start.duration(to: clock.now) }
     }
 
-    /// Delivers one notice and reports on every channel, in the order given; a name given twice counts once.
+    /// Delivers one notice and returns a report for each channel, in the given order and without duplicates.
     ///
-    /// Cancelling ends what is under way and reports it as failed.
+    /// Cancellation aborts the deliveries in progress and reports them as failed.
     package func deliver(_ notice: Notice, to channels: [String]) async -> [DeliveryReport] {
         var names: [String] = []
         for name in channels where !names.contains(name) { names.append(name) }

@@ -5,9 +5,9 @@ internal import CurlTransfer
 import RunPlan
 internal import RunVocabulary
 
-/// Chat messages by incoming webhook.
+/// Sends chat messages through an incoming webhook.
 ///
-/// The service knows no idempotency: a notice whose answer got lost can appear twice.
+/// Slack has no idempotency key, so a notice whose response was lost can appear twice.
 struct SlackChannel: Channel {
     private let endpoint: HTTPEndpoint
 
@@ -37,7 +37,9 @@ struct SlackChannel: Channel {
         await self.endpoint.check(timeout: timeout)
     }
 
-    /// The three characters with a meaning of their own; without this a text could call everybody.
+    /// Escapes Slack's three control characters.
+    ///
+    /// Otherwise a text could mention the whole channel.
     static func escaped(_ text: String) -> String {
         var result = ""
         for character in text.unicodeScalars {

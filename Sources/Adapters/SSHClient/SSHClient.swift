@@ -7,35 +7,39 @@ import SystemIO
 
 /// Runs commands on other machines over SSH.
 ///
-/// Connections are made when they are needed, shared by commands for the same ``SSHHost``, and closed when
-/// nobody has used them for a while. One thread drives them all; no call here blocks one.
+/// Connections are opened on demand, shared by commands for the same ``SSHHost``, and closed when idle. One thread
+/// drives them all, and no call blocks a thread.
 ///
-/// Every host is answered for by keys that are pinned in its ``SSHHost``. A host that proves itself with
-/// another one is refused before it learns who we are, and nothing is ever learned or written by itself.
+/// Every host must present a key that is pinned in its ``SSHHost``. A host with any other key is refused before
+/// authentication, and keys are never learned or written automatically.
 package final class SSHClient: Sendable {
     package struct Configuration: Sendable {
-        /// How many connections one host gets at most, those being made included.
+        /// The maximum number of connections to one host, including those being opened.
         ///
-        /// sshd drops connections at random from ten unfinished ones on (`MaxStartups`).
+        /// sshd drops connections at random once ten are unauthenticated (`MaxStartups`).
         package var sessionsPerHost = 8
-        /// How many commands share one connection; sshd allows ten (`MaxSessions`).
+        /// The number of commands that share one connection. sshd allows ten (`MaxSessions`).
         package var channelsPerSession = 8
-        /// How long a connection without a command is kept; with zero it goes when no other command waits for it.
-        package var idleTimeout = Duration.seconds(60)
-        /// How long a server may take to let go of a channel whose command we gave up.
+        /// How long an idle connection is kept.
         ///
-        /// After that its connection takes no new commands, because the server counts the place as taken for as
-        /// long as the command runs on.
+        /// With zero it is closed as soon as no command is waiting.
+        package var idleTimeout = Duration.seconds(60)
+        /// How long a server may take to close the channel of an abandoned command.
+        ///
+        /// After that the connection takes no new commands, because the server counts the channel as long as the
+        /// command runs.
         package var closeGrace = Duration.seconds(2)
-        /// How long a machine may be silent, when it should have answered, before its connections count as dead.
+        /// How long a peer may fail to respond before its connections count as dead.
         package var deadPeerAfter = Duration.seconds(30)
-        /// How many commands may be unfinished; more are refused, not queued.
+        /// The maximum number of unfinished commands.
+        ///
+        /// Further ones are refused, not queued.
         package var commandLimit = 10_000
 
         package init() {}
     }
 
-    /// The longest command; Linux gives no program a longer argument, and the login shell gets it as one.
+    /// The maximum command length, which is Linux's limit for the single argument that the login shell receives.
     package static let commandByteLimit = 131_071
 
     private let configuration: Configuration
@@ -64,21 +68,22 @@ package final class SSHClient: Sendable {
         self.mailbox.close()
     }
 
-    /// Runs `command` through the user's login shell and waits for its end.
+    /// Runs `command` through the user's login shell and waits for it to end.
     ///
     /// - Parameters:
-    ///   - command: What the login shell is to read; build it with `ShellWords` from the vocabulary.
-    ///   - host: Where.
-    ///   - standardInput: What the command can read, followed by the end of input.
-    ///   - timeout: How long all of it may take, waiting and connecting included. A command that is sent and then
-    ///     overtaken by the time is left to itself: closing its channel does not end it.
-    ///   - outputLimit: How much of each stream is kept, in bytes; the rest is read and dropped.
+    ///   - command: The text for the login shell. Build it with `ShellWords`.
+    ///   - host: The host to run it on.
+    ///   - standardInput: The command's input, followed by end of file.
+    ///   - timeout: The total time limit, including queueing and connecting. A command that was sent and then times out
+    ///     keeps running, because closing its channel does not end it.
+    ///   - outputLimit: The number of bytes to keep of each stream. The rest is read and dropped.
     ///   - streamsAllOutput: Whether `onOutput` also sees the output beyond `outputLimit`.
-    ///   - onOutput: Called with output as it arrives, in order, on the driver's thread: it must be quick and
-    ///     must not block.
-    ///   - objection: Asked on the same thread when the connection is there, right before the command is sent; what it says keeps that from happening.
-    /// - Returns: How the command ended, whether well or badly.
-    /// - Throws: An ``SSHError`` if that is not known, which says whether the command may have started.
+    ///   - onOutput: Called in order with output as it arrives, on the driver's thread. It must be fast and must not
+    ///     block.
+    ///   - objection: Called on the same thread once connected, just before the command is sent. Returning a reason
+    ///     prevents sending.
+    /// - Returns: The command's result, whether it succeeded or failed.
+    /// - Throws: An ``SSHError`` if the result is unknown. The error says whether the command may have started.
     package func run(
         _ command: String,
         on host: SSHHost,
@@ -145,7 +150,7 @@ package final class SSHClient: Sendable {
         return try result.get()
     }
 
-    /// Ends every connection and every command, and returns when the thread has let go of them.
+    /// Ends all connections and commands, and returns once the thread has released them.
     package func shutDown() async {
         self.mailbox.close()
         await self.mailbox.waitForEnd()
@@ -153,7 +158,9 @@ package final class SSHClient: Sendable {
 
     package var counters: SSHCounters { self.mailbox.counters }
 
-    /// What `selfheal doctor` shows; the version alone does not say which fixes a distribution has added.
+    /// The libssh version for `selfheal doctor`.
+    ///
+    /// It does not show which fixes a distribution has backported.
     package static var libraryVersion: String {
         unsafe ssh_version(0).map { unsafe String(cString: $0) } ?? "unknown"
     }

@@ -1,21 +1,21 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a remote command ended.
+/// The result of a remote command.
 ///
-/// Either ``exitStatus`` or ``signal`` is set, never both: a server that says neither leaves the command
-/// in doubt, and that is an error.
+/// Exactly one of ``exitStatus`` and ``signal`` is set. If the server reports neither, the command is in doubt, which
+/// is an error.
 package struct SSHCommandResult: Hashable, Sendable {
     package var exitStatus: Int32?
     /// The signal that ended the command, without `SIG`: `KILL`, `TERM`.
     package var signal: String?
     package var standardOutput: [UInt8]
     package var standardError: [UInt8]
-    /// Whether one of the streams had more than is kept here.
+    /// Whether either stream exceeded the output limit.
     ///
-    /// The command was not disturbed by it: what does not fit is read and dropped.
+    /// The excess is read and discarded, so the command is unaffected.
     package var outputTruncated: Bool
-    /// From the request to the result, waiting and connecting included.
+    /// The total time, including queueing and connecting.
     package var duration: Duration
 
     package var succeeded: Bool { self.exitStatus == 0 }
@@ -53,17 +53,17 @@ package struct SSHOutputChunk: Hashable, Sendable {
     }
 }
 
-/// What a client has done so far.
+/// A client's statistics.
 package struct SSHCounters: Hashable, Sendable {
-    /// Connections that reached the end of authentication.
+    /// Connections that completed authentication.
     package var sessionsOpened = 0
-    /// Of those, how many have ended, for whatever reason.
+    /// Opened connections that have since closed, for any reason.
     package var sessionsClosed = 0
-    /// Connections that failed before that.
+    /// Connections that failed before authentication completed.
     package var connectsFailed = 0
-    /// Commands whose request left us.
+    /// Commands whose request was sent.
     package var commandsSent = 0
-    /// Channels that a server would not open because it had enough.
+    /// Channels that a server refused because of its limit.
     package var channelsRefused = 0
     /// Commands that were moved to another connection because theirs died before they were sent.
     package var commandsMoved = 0

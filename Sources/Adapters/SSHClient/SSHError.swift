@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a command has no result.
+/// The reason that a command has no result.
 ///
-/// A command that ran and ended badly is not an error: that is a ``SSHCommandResult``.
+/// A command that ran and failed is an ``SSHCommandResult``, not an error.
 package struct SSHError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
-        /// The host's description cannot be used as it is.
+        /// The host's configuration is invalid.
         case invalidHost
-        /// The command cannot be sent as it is: empty, too long, or with a zero byte.
+        /// The command is empty, too long, or contains a zero byte.
         case invalidCommand
-        /// No key is pinned, so the host cannot prove itself.
+        /// No key is pinned, so the host cannot be authenticated.
         case unknownHostKey
         /// The host presented another key of a type that is pinned.
         case changedHostKey
@@ -20,35 +20,36 @@ package struct SSHError: Error, Hashable, Sendable, CustomStringConvertible {
         case revokedHostKey
         /// The known-hosts file cannot be read or understood.
         case knownHostsUnusable
-        /// The ssh-agent does not answer, or has not the key.
+        /// The ssh-agent does not respond or does not have the key.
         case agentUnavailable
         case authenticationRefused
         case keyFileUnreadable
         case nameNotFound
         case unreachable
         case connectionRefused
-        /// Connected, but no session came of it: not SSH, no common algorithm, or dropped.
+        /// The TCP connection opened but the handshake failed: the server is not SSH, has no common algorithm, or
+        /// disconnected.
         case handshakeFailed
         case timedOut(Phase)
-        /// The connection ended under the command.
+        /// The connection was lost while the command was running.
         case connectionLost
         /// The server would not open a channel, or would not run commands.
         case channelRefused
-        /// We have as many commands waiting as we allow.
+        /// The limit of unfinished commands was reached.
         case overloaded
         case cancelled
         case shutDown
     }
 
-    /// How far a command had come.
+    /// The phase that a command had reached.
     package enum Phase: String, Hashable, Sendable {
-        /// Waiting for a place on a connection.
+        /// Waiting for a channel.
         case queue
         /// Resolving the name and reading the key file.
         case resolve
         /// The TCP connection.
         case connect
-        /// Greeting and key exchange, up to the host key.
+        /// The version and key exchange, up to the host key.
         case handshake
         case authenticate
         /// Connected; the channel is not open yet.
@@ -58,12 +59,12 @@ package struct SSHError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package var code: Code
-    /// What happened and what an operator can do about it, with the host named.
+    /// A description of the error and what an operator can do about it, including the host.
     package var message: String
-    /// Whether the request to run the command has left us, so that it may have run, run still, or run on.
+    /// Whether the command's request was sent, so that it may have run or may still be running.
     ///
-    /// `false` is a promise: not one byte of the command was sent, or the server answered that it did
-    /// not start it. Recovery repeats a command on the strength of this.
+    /// `false` guarantees that nothing was sent, or that the server reported not starting it. Recovery relies on this
+    /// to repeat a command.
     package var commandMayHaveStarted: Bool
 
     package init(_ code: Code, _ message: String, commandMayHaveStarted: Bool = false) {

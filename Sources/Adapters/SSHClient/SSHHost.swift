@@ -1,27 +1,29 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A machine that commands can be sent to, with everything that is needed to reach it.
+/// A host with everything that is needed to reach it.
 ///
-/// Nothing is taken from anywhere else: no `~/.ssh/config`, no other known-hosts file than the named one, no proxy
-/// command, and an agent only where it is asked for. Two hosts that differ in any field never share a connection.
+/// No other source is used: no `~/.ssh/config`, no other known-hosts file, no proxy command, and no agent unless
+/// requested. Hosts that differ in any field never share a connection.
 package struct SSHHost: Hashable, Sendable {
-    /// What operators call the machine; used in messages only.
+    /// The display name, used only in messages.
     package var name: String
     /// An IP address, or a name that is resolved anew for each connection.
     package var address: String
     package var port: UInt16
     package var user: String
-    /// The keys that this machine may prove itself with.
+    /// The pinned host keys.
     ///
-    /// At least one is required, here or in ``knownHosts``, since there is no such thing as trust on first use here.
+    /// At least one is required here or in ``knownHosts``, because trust on first use is not supported.
     package var hostKeys: [SSHPublicKey]
-    /// A known-hosts file with further keys; read again when it has changed, and never written.
+    /// A known-hosts file with further keys.
+    ///
+    /// It is reloaded when it changes and is never written.
     package var knownHosts: String?
-    /// The jump hosts on the way, the one that is reached directly first.
+    /// The jump hosts, starting with the one that is reached directly.
     package var jumps: [SSHHost]
     package var identity: SSHIdentity
-    /// How long the name's resolution may take, and then the connection, up to the end of authentication.
+    /// The timeout for name resolution, and separately for connecting and authenticating.
     package var connectTimeout: Duration
 
     package init(
@@ -53,7 +55,7 @@ package struct SSHHost: Hashable, Sendable {
     }
 }
 
-/// What we prove ourselves with.
+/// The identity to authenticate with.
 package enum SSHIdentity: Hashable, Sendable {
     /// A private key in OpenSSH or PEM format.
     ///
@@ -77,21 +79,21 @@ package struct SSHPassphrase: Hashable, Sendable, CustomStringConvertible, Custo
 }
 
 extension SSHHost {
-    /// The longest host or user name, which is also the longest name that DNS has.
+    /// The maximum length of a host or user name, which is also the DNS limit.
     static let nameLimit = 253
-    /// How many jump hosts one way may have.
+    /// The maximum number of jump hosts.
     package static let jumpLimit = 3
 
-    /// The last jump host before this one, with the way to it.
+    /// The last jump host, with the jump hosts before it.
     var outer: SSHHost? {
         guard var last = self.jumps.last else { return nil }
         last.jumps = Array(self.jumps.dropLast())
         return last
     }
 
-    /// Refuses what libssh, a resolver or a remote shell might read as more than a name.
+    /// Rejects names that libssh, a resolver or a remote shell might interpret.
     ///
-    /// libssh has had command injections through host and user names, so neither reaches it unchecked.
+    /// libssh has had command injections through host and user names, so both are validated first.
     func validate() throws(SSHError) {
         guard Self.isPlainName(self.address) || Self.isIPv6Shaped(self.address) else {
             throw SSHError(
@@ -157,7 +159,9 @@ extension SSHHost {
         }
     }
 
-    /// Whether only an IPv6 address, perhaps with a zone, can be meant; the resolver then decides.
+    /// Whether the text can only be an IPv6 address, optionally with a zone.
+    ///
+    /// The resolver validates it.
     private static func isIPv6Shaped(_ text: String) -> Bool {
         let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
         guard let digits = parts.first, digits.contains(":"), text.utf8.count <= Self.nameLimit else { return false }
@@ -172,7 +176,7 @@ extension SSHHost {
         return isAddress && (parts.count == 1 || Self.isPlainName(String(parts[1])))
     }
 
-    /// A refused name, cut short and without anything that could move a terminal's cursor.
+    /// Truncates a rejected name and removes control characters, for messages.
     static func printable(_ text: String, limit: Int = 64) -> String {
         String(
             text.unicodeScalars.prefix(limit).map { scalar in

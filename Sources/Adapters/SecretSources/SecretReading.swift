@@ -5,7 +5,7 @@ import Glibc
 package import RunPlan
 package import RunVocabulary
 
-/// Fetches a secret at the moment it is needed; nothing keeps it longer.
+/// Reads a secret at the moment when it is needed, without caching it.
 package enum SecretReading {
     package struct Problem: Error {
         package let message: String
@@ -33,7 +33,7 @@ package enum SecretReading {
         getenv(name).map { String(cString: $0) }
     }
 
-    /// The first line of a file that nobody else may read, unless that does not matter.
+    /// Reads the first line of a file, which must not be readable by others unless `evenIfExposed` is set.
     private static func file(_ path: String, evenIfExposed: Bool) throws(Problem) -> Secret<String> {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)
         guard descriptor >= 0 else {

@@ -32,7 +32,7 @@ package enum BackgroundThread {
             { context in
                 guard let context = unsafe context else { return nil }
                 let body = unsafe Unmanaged<Body>.fromOpaque(context).takeRetainedValue()
-                // Signals are the main thread's business.
+                // Leave signals to the main thread.
                 var all = sigset_t()
                 unsafe sigfillset(&all)
                 unsafe pthread_sigmask(SIG_BLOCK, &all, nil)

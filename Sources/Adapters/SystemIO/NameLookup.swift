@@ -3,7 +3,7 @@
 
 import CLinux
 
-/// What the name service said.
+/// The result of a name lookup.
 package enum NameLookup: Sendable {
     case found([SocketAddress])
     case notFound

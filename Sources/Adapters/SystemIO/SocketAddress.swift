@@ -31,7 +31,9 @@ package struct SocketAddress: Sendable {
         }
     }
 
-    /// Copies an address that the resolver returned; `nil` if it is of a family we do not speak.
+    /// Copies an address from the resolver.
+    ///
+    /// Fails for an unsupported address family.
     init?(copying address: UnsafePointer<sockaddr>, length: socklen_t) {
         let family = unsafe Int32(address.pointee.sa_family)
         guard family == AF_INET || family == AF_INET6, length <= socklen_t(MemoryLayout<sockaddr_storage>.size) else {
@@ -61,10 +63,10 @@ package struct SocketAddress: Sendable {
         }
     }
 
-    /// Whether the socket's own end is this very endpoint.
+    /// Whether the socket is connected to itself.
     ///
-    /// A connect to a free port of the same host can be given that port as its source and so meet itself, which TCP
-    /// allows. Without this question a dead server in the ephemeral range would sometimes look alive.
+    /// A connection to a free local port can get that same port as its source, which TCP allows. Without this check, a
+    /// dead server with a port in the ephemeral range would sometimes look alive.
     package func isLocalEnd(of descriptor: Int32) -> Bool {
         var own = sockaddr_storage()
         var length = socklen_t(MemoryLayout<sockaddr_storage>.size)

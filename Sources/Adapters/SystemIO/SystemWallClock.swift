@@ -4,10 +4,10 @@
 import Glibc
 package import RunVocabulary
 
-/// The machine's clock, as it was when this process began, and counted on from there.
+/// The wall clock at process start, advanced by the monotonic clock.
 ///
-/// Between two looks it goes on with the time since boot, suspension included: setting the wall clock back or forward neither stops a run's
-/// timers nor makes old facts young.
+/// It advances with the time since boot, including suspend, so changing the system clock neither stops a run's timers
+/// nor makes old facts look fresh.
 package struct SystemWallClock: WallClock {
     private static let origin = (wall: read(CLOCK_REALTIME), boot: read(CLOCK_BOOTTIME))
 
@@ -23,12 +23,14 @@ package struct SystemWallClock: WallClock {
         Instant(milliseconds: Self.origin.wall + Self.read(CLOCK_BOOTTIME) - Self.origin.boot)
     }
 
-    /// How far the machine's clock has been set ahead since; below zero when it was set back.
+    /// How far the system clock has been set ahead since process start.
+    ///
+    /// Negative if it was set back.
     package var offset: Milliseconds {
         Milliseconds(Self.read(CLOCK_REALTIME) - self.now.milliseconds)
     }
 
-    /// Sleeps by the clock that goes on while the machine is suspended, in slices.
+    /// Sleeps in slices, so that time spent in suspend counts.
     package func sleep(until moment: Instant) async {
         while !Task.isCancelled {
             let left: Int64 = moment.milliseconds - self.now.milliseconds

@@ -42,7 +42,7 @@ extension ChangedReplay {
         return lines
     }
 
-    /// The first decisions that differ say which way each goes.
+    /// The number of differing decisions to show for each side.
     private static let shownDecisions = 3
 
     private func lines(_ who: String, _ decisions: [Decision], _ plan: Plan) -> [String] {
@@ -55,7 +55,7 @@ extension ChangedReplay {
         }
     }
 
-    /// How both came out.
+    /// A summary of both outcomes.
     package var verdict: String {
         let recorded =
             self.recording.outcome.map { "the recorded run ended as \($0)" } ?? "the recorded run is still in progress"
@@ -106,7 +106,7 @@ extension ChangedReplay {
 }
 
 extension Plan {
-    /// `FILE:LINE` of a step, if its name belongs to one alone.
+    /// Returns the `FILE:LINE` of a step, if its name is unique.
     fileprivate func place(of key: StepKey) -> String? {
         let name = key.text.split(separator: "/").last.map { String($0.prefix { $0 != "[" }) }
         let states = self.states.filter { $0.state.step.text == name }

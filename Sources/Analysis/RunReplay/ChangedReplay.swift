@@ -5,23 +5,24 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// A recorded run against a changed runbook: where the two part, and where the changed one goes from there.
+/// Replays a recorded run against a changed runbook, to show where they diverge and what the changed one does next.
 ///
-/// As long as both decide the same, the changed runbook hears what the recorded one heard, record by record. From where they part it goes on in virtual
-/// time with the answers of the record that still hold (``RecordedResponses``), and stops where none does: nothing is invented.
+/// While both make the same decisions, the changed runbook receives the recorded events in order. After the divergence
+/// it continues in virtual time with the recorded responses that still apply (``RecordedResponses``), and stops when
+/// there is none. No response is invented.
 package struct ChangedReplay: Sendable {
     package struct Divergence: Hashable, Sendable {
         package var at: Milliseconds
-        /// The last thing that both heard; nothing when only the clock went on.
+        /// The last record that both received, or `nil` if only time passed.
         package var record: Int?
-        /// What was decided from the first difference on.
+        /// The decisions from the first difference on.
         package var recorded: [Decision]
         package var changed: [Decision]
-        /// Where the difference is not in a decision.
+        /// The reason for the divergence, if it is not a decision.
         package var reason: String?
     }
 
-    /// Something that the changed runbook wants to know, and the record cannot tell.
+    /// A request of the changed runbook that the recording cannot answer.
     package struct Gap: Hashable, Sendable {
         package var at: Milliseconds
         package var step: StepKey?
@@ -29,20 +30,22 @@ package struct ChangedReplay: Sendable {
         package var reason: String
     }
 
-    /// The records that both took the same way.
+    /// The records that both handled identically.
     package internal(set) var together: [ReplayStep] = []
-    /// Nothing when they never part.
+    /// `nil` if they never diverge.
     package internal(set) var parting: Divergence?
-    /// What the changed runbook does from the parting on.
+    /// The changed runbook's steps after the divergence.
     package internal(set) var further: [ReplayStep] = []
     package internal(set) var gaps: [Gap] = []
-    /// What had to be taken for true.
+    /// The assumptions that the replay had to make.
     package internal(set) var assumptions: [String] = []
     package internal(set) var machine: RunMachine
     package let recording: Recording
     package let binding: RunBinding
 
-    /// - Throws: ``ReplayError`` when the recording itself cannot be replayed.
+    /// Replays a recording against a changed plan.
+    ///
+    /// - Throws: ``ReplayError`` if the recording itself cannot be replayed.
     package init(_ recording: Recording, with plan: Plan, parameters: [String: Fact]) throws(ReplayError) {
         self.recording = recording
         var binding = recording.binding

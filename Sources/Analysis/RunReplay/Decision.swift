@@ -5,10 +5,10 @@ import RunCore
 import RunPlan
 package import RunVocabulary
 
-/// Something that a run decided, reduced to what makes a difference.
+/// A run's decision, reduced to the parts that matter for comparison.
 ///
-/// Two decisions are the same if the same is done to the same nodes at the same step, whatever the reasons say: those quote the runbook. Time
-/// limits are no part of it either; they make a difference when they are reached, and then it is another decision that differs.
+/// Two decisions are equal if they do the same to the same nodes at the same step. Reasons are ignored, because they
+/// quote the runbook. Timeouts are ignored too, because they matter only when reached, which changes a later decision.
 package struct Decision: Sendable {
     package enum Kind: String, Hashable, Sendable {
         case entered
@@ -32,7 +32,7 @@ package struct Decision: Sendable {
     package let kind: Kind
     package let step: StepKey?
     package let text: String
-    /// The effect without what makes no difference.
+    /// The effect with its irrelevant parts removed.
     private let essence: RunEffect
 }
 
@@ -54,7 +54,7 @@ extension Decision {
         self.text = text
     }
 
-    /// Nothing for what is said and changes nothing.
+    /// Fails for purely informational effects.
     init?(_ effect: RunEffect) {
         switch effect {
         case .observe(_, let nodes):
@@ -124,7 +124,7 @@ extension Decision {
             self.init(.inDoubt, step, .note(.inDoubt(step, target, reason: "")), text)
         case .stopping(let reason):
             self.init(.stopping, nil, .note(.stopping(reason: "")), "stops the steps in progress\(Self.why(reason))")
-        // A choice shows in the step that is entered next; its words quote the runbook.
+        // A choice shows in the next step that is entered, and its text quotes the runbook.
         case .chose, .waiting, .ignored: return nil
         }
     }

@@ -5,13 +5,13 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Drives the changed runbook from the parting on, by the evidence of the record and in virtual time.
+/// Drives the changed runbook after the divergence, in virtual time and with recorded responses.
 ///
-/// It stops at the first question that has no answer: whatever it did from there would be made up.
+/// It stops at the first request without a recorded response, because anything further would be invented.
 struct DivergedReplay {
     private struct Coming {
         let at: Instant
-        /// What comes at the same moment comes in the order in which it was asked for.
+        /// Orders simultaneous events by the order of their requests.
         let order: Int
         let event: RunEvent
         let record: Int?
@@ -31,7 +31,7 @@ struct DivergedReplay {
     private var coming: [Coming] = []
     private var count = 0
     private var current: StepKey?
-    /// Gates, and until when the record tells who answers there.
+    /// The open gates, each with the time up to which its votes are recorded.
     private var askedUntil: [(gate: Gate, moment: Instant)] = []
 
     init(from walk: LockstepReplay, _ evidence: RecordedResponses) {
@@ -79,7 +79,7 @@ struct DivergedReplay {
         self.miss(nil, "an outcome", "the changed runbook has not ended after \(Self.stepLimit) steps")
     }
 
-    /// A gate that is open for longer than the recorded one was: that nobody answers there would be made up.
+    /// Finds a gate that stays open longer than the recorded one, so that its later votes are unknown.
     private func silence(before moment: Instant?) -> (gate: Gate, moment: Instant)? {
         guard let moment else {
             return nil
@@ -133,21 +133,21 @@ struct DivergedReplay {
         self.begin(effects)
     }
 
-    /// As the executor does it: at once, behind the event that asked for them.
+    /// Begins the actions right after the event that requested them, as the executor does.
     private mutating func begin(_ effects: [RunEffect]) {
         for case .act(let act) in effects {
             self.take(.began(act.effect, at: self.now), record: nil)
         }
     }
 
-    /// The step that a question without a name of its own belongs to.
+    /// Tracks the current step, to which unnamed requests are attributed.
     private mutating func notice(_ decisions: [Decision]) {
         for decision in decisions where decision.kind == .entered {
             self.current = decision.step
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private mutating func answer(
         _ effect: RunEffect,
@@ -260,7 +260,7 @@ struct DivergedReplay {
 }
 
 extension RunEvent {
-    /// The same at another time.
+    /// Returns the event with another timestamp.
     func moved(to moment: Instant) -> RunEvent {
         switch self {
         case .started: .started(at: moment)

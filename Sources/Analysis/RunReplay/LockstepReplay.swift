@@ -5,14 +5,14 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Gives two machines the same records, until they decide differently.
+/// Feeds two machines the same records until their decisions differ.
 struct LockstepReplay {
-    /// A question of the changed runbook that has no answer yet.
+    /// An unanswered request of the changed runbook.
     struct Open {
         let effect: RunEffect
         let history: RecordedResponses.History
         let at: Instant
-        /// Of a command: whether it was sent.
+        /// For a command, whether it was sent.
         var isBegun = false
     }
 
@@ -25,11 +25,11 @@ struct LockstepReplay {
     private(set) var now: Instant
     private(set) var open: [Open] = []
     private(set) var history: RecordedResponses.History = [:]
-    /// What the changed machine decided at the parting.
+    /// The changed machine's decisions at the divergence.
     private(set) var step: ReplayStep?
     private var recordedLimits: [EffectID: Milliseconds] = [:]
 
-    /// Wakings of the changed machine alone that may follow one another.
+    /// The maximum number of consecutive wake-ups of only the changed machine.
     private static let wakingLimit = 1_000
 
     init(_ recording: Recording, _ binding: RunBinding) {
@@ -43,7 +43,7 @@ struct LockstepReplay {
         self.recording.start
     }
 
-    /// The next record that both take the same way; nothing at the end, and where they part.
+    /// Returns the next record that both handle identically, or `nil` at the end or at a divergence.
     mutating func next() throws(ReplayError) -> ReplayStep? {
         guard self.parting == nil, self.record <= self.recording.events.count else {
             return nil
@@ -112,7 +112,8 @@ struct LockstepReplay {
         )
     }
 
-    /// Wakes the changed machine where it wants to be woken earlier than the recorded one was.
+    /// Wakes the changed machine if its timer is earlier than the recorded one's, and returns whether that causes a
+    /// divergence.
     private mutating func partsByClock(before moment: Instant) -> Bool {
         for _ in 0..<Self.wakingLimit {
             guard let wake = self.changed.wakeAt, wake < moment, wake < self.recorded.wakeAt ?? moment else {
@@ -137,7 +138,7 @@ struct LockstepReplay {
         return false
     }
 
-    /// Why the end of a command is no evidence, where the changed runbook gives the command another time.
+    /// Returns the reason that a command's recorded end does not apply under the changed runbook's timeout.
     private mutating func limitReached(by event: RunEvent) -> String? {
         guard case .ended(let effect, let report, let at) = event, let before = self.recordedLimits[effect],
             let (act, sentAt) = self.openAct(effect), act.timeout != before
@@ -161,7 +162,7 @@ struct LockstepReplay {
         return nil
     }
 
-    /// A vote quotes the digest of what its voter saw: here it is taken for a vote on what the changed runbook asks.
+    /// Rewrites a vote's digest, so that it counts for the changed runbook's gate.
     private func translated(_ event: RunEvent) -> RunEvent {
         guard case .voted(let step, var vote, let at) = event,
             let gate = self.changed.openGates.first(where: { $0.gate.step == step })
@@ -172,7 +173,7 @@ struct LockstepReplay {
         return .voted(step, vote, at: at)
     }
 
-    /// What the engine that ended had asked is asked again by the next.
+    /// Drops the previous engine's pending requests, which the next engine reissues.
     private mutating func forgetQuestions() {
         self.open.removeAll { open in
             switch open.effect {

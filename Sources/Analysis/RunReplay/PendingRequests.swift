@@ -4,17 +4,18 @@
 import RunCore
 import RunVocabulary
 
-/// What a recorded run waits for, to tell whether each record answers something that was asked.
+/// Tracks a recorded run's pending requests, to check that each record answers one.
 ///
-/// People may speak at any time; everything else in a journal is the consequence of a decision, and so shows whether the same was decided.
+/// Operator events can occur at any time. Every other record follows from a decision, and so shows whether the replay
+/// decided the same.
 struct PendingRequests {
     private var questions: Set<RequestID> = []
     private var notices: Set<NoticeID> = []
-    /// Sent, but their beginnings are not recorded yet: these come next, in this order.
+    /// The actions whose *began* records must come next, in this order.
     private var toBegin: [EffectID] = []
     private var begun: Set<EffectID> = []
 
-    /// Why the event cannot follow from what was decided; nothing when it can.
+    /// Returns the reason that the event cannot follow from the decisions so far, or `nil` if it can.
     func complaint(about event: RunEvent, wakeAt: Instant?) -> String? {
         switch event {
         case .started, .refused, .resumed: return nil
@@ -50,7 +51,7 @@ struct PendingRequests {
     mutating func take(_ event: RunEvent, _ effects: [RunEffect]) {
         switch event {
         case .resumed:
-            // What an engine had asked for and not written down went with it.
+            // The previous engine's unjournaled requests were lost with it.
             self.questions = []
             self.notices = []
             self.toBegin = []

@@ -5,19 +5,19 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What a recorded run learned about the world, to be asked again in another order.
+/// The responses of a recorded run, indexed so that they can be requested in another order.
 ///
-/// An answer is evidence only where the same commands had been sent before it: whether a server answers after it was started says nothing about a
-/// run that does not start it.
+/// A response applies only if the same commands were sent before it. For example, a server's answer after it was
+/// started says nothing about a run that does not start it.
 struct RecordedResponses {
-    /// What was asked of whom.
+    /// A request and its target.
     enum Key: Hashable {
         case look(NodeName)
         case question(ProbeRequest.Question, NodeName?)
         case command(Action.Command, Action.Setting, NodeName?)
     }
 
-    /// The commands sent so far, however often each.
+    /// The commands sent so far, with their counts.
     typealias History = [Key: Int]
 
     struct Answer {
@@ -41,15 +41,15 @@ struct RecordedResponses {
     }
 
     private(set) var answers: [Key: [Answer]] = [:]
-    /// By the step of the gate, of every gate that was opened.
+    /// The votes of every opened gate, by step.
     private(set) var ballots: [StepKey: [RecordedVote]] = [:]
-    /// By the same, how long it was open.
+    /// How long each gate was open.
     ///
-    /// Of what people would have said later nothing is known.
+    /// Any later votes are unknown.
     private(set) var openTimes: [StepKey: Milliseconds] = [:]
-    /// What each channel said last.
+    /// The last delivery result of each channel.
     private(set) var deliveries: [String: Delivery] = [:]
-    /// What people decided of their own accord, with when.
+    /// The unsolicited operator events, with their times.
     private(set) var words: [(at: Milliseconds, record: Int, event: RunEvent)] = []
 
     private struct Asked {
@@ -89,7 +89,7 @@ struct RecordedResponses {
                     break
                 }
                 guard !(report.wasNeverSent && inquired.contains(effect)) else {
-                    // The engine ended before it was sent: as if it had not been decided, for it is sent anew.
+                    // The engine exited before sending it and it is sent again, so do not count it.
                     history[key, default: 1] -= 1
                     history = history.filter { $0.value > 0 }
                     break
@@ -135,9 +135,9 @@ struct RecordedResponses {
         }
     }
 
-    /// What is known of a question, asked at this moment after these commands.
+    /// Looks up the response to a request at this time and after these commands.
     ///
-    /// The next answer that was given from then on; else the last before it, as long as facts count as fresh.
+    /// It returns the next recorded response from then on, or else the last earlier one if that is still fresh.
     func answer(to key: Key, after history: History, at moment: Milliseconds, fresh: Milliseconds) -> Found {
         guard let all = self.answers[key] else {
             return .missing("the recorded run did not do this")
@@ -171,7 +171,7 @@ extension RecordedResponses.History {
 }
 
 extension RunEffect {
-    /// What an answer to it is found by, one for each target.
+    /// The lookup keys of its responses, one for each target.
     var keys: [RecordedResponses.Key] {
         switch self {
         case .observe(_, let nodes): nodes.map { .look($0) }

@@ -5,11 +5,11 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What a store holds of one run.
+/// The stored data of one run.
 package struct Recording: Hashable, Sendable {
     package var binding: RunBinding
     package var events: [RunEvent]
-    /// What the list of runs says of its end; nothing while it goes on.
+    /// The outcome in the run list, or `nil` while the run is unfinished.
     package var outcome: String?
 
     package init(binding: RunBinding, events: [RunEvent], outcome: String?) {
@@ -24,9 +24,9 @@ package struct Recording: Hashable, Sendable {
     }
 }
 
-/// One record of a run, what it says of the world, and what was decided upon it.
+/// One record of a run and the decisions that it caused.
 package struct ReplayStep: Hashable, Sendable {
-    /// Counted from one; nothing for a moment that no record is about.
+    /// The one-based record number, or `nil` for a timer without a record.
     package var record: Int?
     /// Since the run's start.
     package var at: Milliseconds

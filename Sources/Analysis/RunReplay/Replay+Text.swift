@@ -10,12 +10,12 @@ extension Replay {
         self.differences.isEmpty
     }
 
-    /// The records with what is decided upon each, and whether that is what was recorded.
+    /// Formats the records with their decisions, and whether those match the recording.
     package func text(isBrief: Bool = false) -> String {
         (self.steps.lines(isBrief: isBrief) + ["", self.verdict]).joined(separator: "\n")
     }
 
-    /// In a sentence or two: the same or not, and where not.
+    /// A short summary of whether the replay matches, and where it does not.
     package var verdict: String {
         let count = self.recording.events.count
         guard let first = self.differences.first else {
@@ -27,7 +27,7 @@ extension Replay {
         return ([head] + others).joined(separator: "\n")
     }
 
-    /// What a run that has not ended waits for.
+    /// Describes what an unfinished run is waiting for.
     private var standing: String {
         let step = self.machine.stepsUnderWay.last.map { "at \($0)" } ?? "before its first step"
         return "the run is still in progress, \(step)"

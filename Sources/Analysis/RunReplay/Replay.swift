@@ -4,19 +4,21 @@
 package import RunCore
 import RunVocabulary
 
-/// A recorded run once more: every record through the machine that decides live runs, and what it decides now.
+/// Replays a recorded run through the same machine that live runs use.
 ///
-/// A journal keeps what the world said and not what was decided, but nearly every record is there because of a decision: a command that was sent, a
-/// question that was answered. Where one does not follow from what is decided now, this engine decides otherwise than the one that
-/// recorded it.
+/// A journal stores events and not decisions, but nearly every record results from a decision, such as a sent command
+/// or an answered probe. If a record does not follow from the current decisions, this engine decides differently from
+/// the one that recorded it.
 package struct Replay: Sendable {
-    /// Where it comes out otherwise.
+    /// A record at which the replay differs.
     package struct Difference: Hashable, Sendable {
         package let record: Int
         package let text: String
     }
 
-    /// A run that went another way differs in all that follows; the first few say where.
+    /// The number of differences to report.
+    ///
+    /// After a divergence all later records differ, so the first few are enough.
     private static let differenceLimit = 5
 
     package private(set) var steps: [ReplayStep] = []

@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 
 extension RunEvent {
-    /// What it says of the world, a line for each thing that it is about.
+    /// The event's content, with one line for each subject.
     var evidence: [String] {
         switch self {
         case .started: return ["the run starts"]
@@ -63,7 +63,7 @@ extension CommandReport {
 extension String {
     private static let lineLimit = 120
 
-    /// Line breaks and runs of spaces become one space each; what is long is cut.
+    /// The text on one line, with white space collapsed, and truncated if it is long.
     var oneLine: String {
         let line = self.split { $0 == " " || $0.isNewline }.joined(separator: " ")
         return line.count > Self.lineLimit ? "\(line.prefix(Self.lineLimit - 1))…" : line
@@ -75,14 +75,16 @@ extension String {
 }
 
 extension Milliseconds {
-    /// As timelines have it: `T+1m30s`, with the part of a second where it is short.
+    /// A timeline label such as `T+1m30s`.
+    ///
+    /// Times below a minute keep their fraction of a second.
     var label: String {
         self < .minutes(1) ? "T+\(self)" : "T+\(Milliseconds(self.count / 1_000 * 1_000))"
     }
 }
 
 extension [ReplayStep] {
-    /// Each record with its evidence, and under it what was decided.
+    /// Formats each record with its content, followed by its decisions.
     func lines(isBrief: Bool) -> [String] {
         let moments = self.map(\.at.label)
         let width = moments.map(\.count).max() ?? 0

@@ -4,13 +4,13 @@
 package import RunCore
 package import RunVocabulary
 
-/// A run that has ended, and whose acts did not all come to an end that is known.
+/// An ended run with actions whose outcome is unknown.
 package struct LeftInDoubt: Hashable, Sendable {
     package let run: RunID
     package let runbook: String
     package let doubts: [RunMachine.Doubt]
 
-    /// How many acts are told about one by one.
+    /// The maximum number of actions to list.
     private static let shownDoubts = 3
 
     package init(run: RunID, runbook: String, doubts: [RunMachine.Doubt]) {
@@ -19,7 +19,7 @@ package struct LeftInDoubt: Hashable, Sendable {
         self.doubts = doubts
     }
 
-    /// What is in doubt, and the commands by which a person settles it.
+    /// A description of the doubts, with the commands that resolve them.
     package var text: String {
         let shown = self.doubts.prefix(Self.shownDoubts)
         let places = shown.map { "'\($0.step)'\($0.target.map { " on \($0)" } ?? "")" }.joined(separator: ", ")

@@ -6,7 +6,7 @@ package import RunCore
 package import RunPlan
 import RunVocabulary
 
-/// What the engine looks at right before each command that takes a node down, as far as a plan can tell.
+/// Describes the guard rails that the engine checks before each command that takes a node down.
 package enum PlanGuards {
     package static func lines(for preview: PlanPreview, of binding: RunBinding, _ watch: MonitorSettings) -> [String] {
         let (inventory, panicThreshold) = (binding.inventory, watch.panicThreshold)

@@ -5,17 +5,21 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What a probe found, in a line for each group of targets that say the same.
+/// A summary of probe results, with one line for each group of targets that gave the same answer.
 ///
-/// A probe succeeds when it has looked, whatever it saw: whoever reads along must see that too.
+/// A probe step succeeds whatever it observes, so the progress output must show the observations too.
 struct ProbeFindings {
     let lines: [String]
 
-    /// How many lines a probe gets, and how many characters a text of a target.
+    /// The maximum number of lines per probe.
+    ///
+    /// `textLimit` is the maximum length of a text from a target.
     private static let lineLimit = 8
     private static let textLimit = 60
 
-    /// The fields that say most, in the order in which they are told; long texts and latencies are in the journal.
+    /// The most informative fields, in display order.
+    ///
+    /// Long texts and latencies are in the journal.
     private static let told =
         Self.headlineFields + [
             "open", "serving", "ready", "trusted", "mode", "controller", "data", "epoch", "status", "exit_status",
@@ -53,7 +57,7 @@ struct ProbeFindings {
         } else if facts["answered"] == .bool(false) {
             words.append("no answer")
         }
-        // That a port is closed is what its problem says already.
+        // The problem text already says that the port is closed.
         for name in Self.told where words.isEmpty || facts[name] != .bool(false) {
             if let fact = facts[name], !fact.saysNothing {
                 words.append(Self.words(for: name.replacing("_", with: " "), fact))

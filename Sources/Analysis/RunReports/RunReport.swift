@@ -5,19 +5,19 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// A run told from its journal.
+/// A report of a run, built from its journal.
 package struct RunReport {
     package struct Chapter {
         package let event: RunEvent
         package let effects: [RunEffect]
     }
 
-    /// How it is told.
+    /// The formatting options.
     package struct Manner {
         var isBrief: Bool
-        /// With the time of day in place of the time since the start.
+        /// Whether to show the time of day instead of the time since the start.
         var isAbsolute: Bool
-        /// Whether an engine has the store.
+        /// Whether an engine holds the store.
         var isDriven: Bool
         var width: Int
 
@@ -32,7 +32,7 @@ package struct RunReport {
     private let binding: RunBinding
     package private(set) var chapters: [Chapter] = []
     private var machine: RunMachine
-    /// Where the journal contradicts the plan.
+    /// The point at which the journal contradicts the plan, if it does.
     package private(set) var problem: String?
 
     package var run: RunID { self.binding.run }
@@ -102,7 +102,7 @@ package struct RunReport {
         return lines.joined(separator: "\n")
     }
 
-    /// What a run that has not ended waits for.
+    /// Describes what an unfinished run is waiting for.
     private var standing: String {
         if let doubt = self.machine.doubts.first {
             return "in doubt at \(doubt.step); resolve it with 'selfheal settle'"

@@ -4,7 +4,7 @@
 package import RunVocabulary
 package import RunbookSource
 
-/// Diagnostics as a SARIF 2.1.0 log, which code hosts and review tools read.
+/// Formats diagnostics as a SARIF 2.1.0 log for code hosts and review tools.
 package enum SARIF {
     package static func log(
         _ diagnostics: [Diagnostic],
@@ -30,7 +30,9 @@ package enum SARIF {
         ]
     }
 
-    /// The first line of a page is a heading with the code and what the mistake is.
+    /// Returns the rule for a diagnostic code.
+    ///
+    /// The first line of its page is a heading with the code and a summary.
     private static func rule(_ code: Diagnostic.Code, page: String?) -> JSON {
         var members = [JSONMember("id", .string("\(code)"))]
         if let page {
@@ -54,7 +56,7 @@ package enum SARIF {
             JSONMember("message", ["text": .string(diagnostic.message + notes + help)]),
             JSONMember("locations", .array([["physicalLocation": self.place(diagnostic.span)]])),
         ]
-        // The published schema wants each of them once.
+        // The published schema requires related locations to be unique.
         var seen: Set<Diagnostic.Note> = []
         let related = diagnostic.notes.filter { seen.insert($0).inserted }.compactMap { note -> JSON? in
             note.span.map { ["physicalLocation": self.place($0), "message": ["text": .string(note.message)]] }
@@ -93,7 +95,7 @@ package enum SARIF {
         ]
     }
 
-    /// A path as a reference that is relative unless the path is absolute.
+    /// Returns a path as a URI reference, which is relative unless the path is absolute.
     private static func uri(_ path: String) -> String {
         var result = path.hasPrefix("/") ? "file://" : ""
         // A colon before the first slash would look like a scheme.

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Columns that line up.
+/// A table with aligned columns.
 package struct TextTable {
     private var rows: [[String]]
 

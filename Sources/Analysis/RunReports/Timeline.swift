@@ -5,17 +5,17 @@ package import RunCore
 import RunPlan
 package import RunVocabulary
 
-/// Says in one line each what happened in a run, for live progress and for `show`.
+/// Formats the events of a run as one line each, for live progress and for `show`.
 ///
-/// It is fed the events and effects of a run in their order, and remembers only what a line needs from before: when a step was entered, what a
-/// command was called, and what a probe saw.
+/// It receives a run's events and effects in order, and keeps only the history that later lines need: when a step was
+/// entered, the name of each command, and the probe results.
 package struct Timeline {
     package enum Weight {
-        /// A step begins or ends, people are asked, the run ends.
+        /// A step starts or ends, an approval is requested, or the run ends.
         case main
-        /// What happens inside a step.
+        /// An event within a step.
         case detail
-        /// Something a person should look at.
+        /// An event that needs the operator's attention.
         case alarm
     }
 
@@ -25,11 +25,13 @@ package struct Timeline {
         package var text: String
     }
 
-    /// How much of a command or a reason fits on a line, with what stands before it.
+    /// The number of characters of a command or a reason that fit on a line after its prefix.
     private let room: Int
 
     private let run: RunID
-    /// Whether what a command printed is shown below its end; live it has been seen by then.
+    /// Whether a command's output is shown after its result.
+    ///
+    /// In live progress it has already been streamed.
     var showsOutput = false
 
     /// Creates a timeline for a terminal with `width` columns.
@@ -38,7 +40,9 @@ package struct Timeline {
         self.run = run
     }
 
-    /// How many lines of each stream are shown, and how much of each line.
+    /// The number of lines shown for each stream.
+    ///
+    /// `outputWidth` limits the length of each line.
     private static let outputLines = 5
     private static let outputWidth = 200
 
@@ -46,7 +50,7 @@ package struct Timeline {
     private var verbs: [StepKey: String] = [:]
     private var acts: [EffectID: Action] = [:]
     private var begun: [EffectID: Instant] = [:]
-    /// What the probe saw that the step came to its end by, if it did.
+    /// The reports of the probe that ended the step, if any.
     private var seen: [ProbeReport] = []
 
     package mutating func lines(for event: RunEvent) -> [Line] {
@@ -60,7 +64,7 @@ package struct Timeline {
             self.begun[effect] = at
             return [Line(at: at, weight: .detail, text: "\(self.name(of: effect)): started")]
         case .ended(let effect, let report, _):
-            // What was not sent took no time, and its reason is long enough.
+            // A command that was not sent has no duration, and its reason is long enough already.
             let wasSent = if case .notSent = report.ending { false } else { true }
             let took = self.begun[effect].flatMap { wasSent ? " after \(at.elapsed(since: $0).rounded)" : nil } ?? ""
             let ending = self.acts[effect]?.text(of: report) ?? report.ending.text
@@ -126,7 +130,7 @@ package struct Timeline {
         case .entered(let step, let verb, let title):
             self.entered[step] = at
             self.verbs[step] = verb
-            // These take no time: one line when they are over says it all.
+            // These steps are instantaneous, so one line at their end is enough.
             guard !["choose", "set", "finish"].contains(verb) else {
                 return []
             }
@@ -179,7 +183,7 @@ package struct Timeline {
         return Line(at: at, weight: isFine ? .main : .alarm, text: "\(mark) \(step) \(outcome.rawValue)\(took)\(why)")
     }
 
-    /// The end of what a command printed.
+    /// Returns the last lines of a command's output.
     private static func output(of report: CommandReport, at: Instant) -> [Line] {
         [report.standardOutput, report.standardError].flatMap { text -> [Line] in
             let lines = text.split(separator: "\n", omittingEmptySubsequences: true)
@@ -190,7 +194,7 @@ package struct Timeline {
         }
     }
 
-    /// The host that a command is for, if it is for one.
+    /// Returns the host that a command targets, if any.
     package func target(of effect: EffectID) -> NodeName? {
         self.acts[effect]?.target
     }
@@ -205,13 +209,13 @@ package struct Timeline {
 }
 
 extension Timeline.Line {
-    /// `T+1m30s  text`, with the time since the start of the run.
+    /// Formats the line as `T+1m30s  text`, with the time since the start of the run.
     package func text(since start: Instant) -> String {
         let span = self.at.elapsed(since: start)
         return self.text(labelled: "T+\(span == .zero ? "0s" : span.rounded)", width: 11)
     }
 
-    /// `2026-11-21 03:42:10 UTC  text`.
+    /// The line formatted as `2026-11-21 03:42:10 UTC  text`.
     package var textWithMoment: String {
         self.text(labelled: CalendarText.utc(self.at), width: 25)
     }
@@ -224,7 +228,9 @@ extension Timeline.Line {
 }
 
 extension Action {
-    /// How it ended: a request ends with a status of its own kind.
+    /// Describes how the action ended.
+    ///
+    /// A request ends with an HTTP status instead of an exit status.
     fileprivate func text(of report: CommandReport) -> String {
         guard case .request = self.command, case .exited(let status) = report.ending else {
             return report.ending.text

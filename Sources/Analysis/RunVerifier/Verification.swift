@@ -6,9 +6,9 @@ package import RunCore
 package import RunPlan
 import RunVocabulary
 
-/// A proof of one runbook on one inventory within assumptions.
+/// The verification of one runbook on one inventory under a set of assumptions.
 package struct Verification: Sendable {
-    /// Why it cannot be begun, with what to do.
+    /// The reason that verification cannot start, with the fix.
     package struct Refusal: Error, Hashable, Sendable {
         package let message: String
         package let help: String
@@ -17,13 +17,15 @@ package struct Verification: Sendable {
     package let binding: RunBinding
     package let assumptions: Assumptions
     package let preview: PlanPreview
-    /// With the runbook's own deadlines.
+    /// The binding with the runbook's own deadlines.
     let actual: RunBinding
     let rules: ClusterModel
     private let worlds: [AbstractCluster]
     private let lateness: DeadlinePolicy
 
-    /// More beginnings than this are refused rather than cut.
+    /// The maximum number of initial states.
+    ///
+    /// More are refused instead of truncated.
     private static let beginningLimit = 20_000
 
     package init(
@@ -63,9 +65,9 @@ package struct Verification: Sendable {
         self.worlds.count
     }
 
-    /// Goes through every state, and asks `mayGoOn` now and then whether there is memory left.
+    /// Explores every state, calling `mayGoOn` periodically to check the memory limit.
     ///
-    /// What it finds is the same whoever helps.
+    /// The result does not depend on the degree of parallelism.
     package func explore(
         with crew: ParallelRunner? = nil,
         while mayGoOn: @escaping @Sendable () -> Bool = { true }
@@ -84,7 +86,8 @@ package struct Verification: Sendable {
 
     // MARK: Time
 
-    /// Deadlines far beyond everything else: whether one passes is a choice of the search, not of its clock.
+    /// Extends all deadlines far beyond other times, because their expiry is a nondeterministic choice and not a clock
+    /// event.
     private static func stretched(_ plan: Plan) -> Plan {
         var plan = plan
         plan.deadline = plan.deadline.map { _ in Self.never }
@@ -104,7 +107,7 @@ package struct Verification: Sendable {
     private static let farAway = Milliseconds(10_000_000_000)
     private static let never = Milliseconds(10_000_000_000_000)
 
-    // MARK: Beginnings
+    // MARK: Initial states
 
     private static func worlds(
         _ binding: RunBinding,
@@ -185,7 +188,9 @@ package struct Verification: Sendable {
         return names.compactMap(rules.index)
     }
 
-    /// Nodes that a trigger reads may be in any state, for they are why the run begins; the others are well.
+    /// Returns each node's possible initial states.
+    ///
+    /// Nodes that a trigger reads may be in any state, and the others are healthy.
     private static func choices(
         _ binding: RunBinding,
         _ rules: ClusterModel,

@@ -4,31 +4,34 @@
 import RunSimulator
 import RunVocabulary
 
-/// Lays a list of what is expected beside a list of what happened, so that as much as possible stands opposite its like.
+/// Aligns a list of expected events with the actual events, maximizing the matches.
 struct Alignment {
-    /// Of each thing that happened, which expectation it meets.
+    /// The expectation that an actual event matches.
     enum Mark: Hashable, Sendable {
         case met(Int)
-        /// It falls into a gap: anything may happen there.
+        /// The event falls into a gap, where anything may happen.
         case inGap
         case unexpected
     }
 
     private(set) var marks: [Mark] = []
-    /// Expectations that nothing met, each with the number of things that had happened before its turn.
+    /// The unmatched expectations, each with the number of actual events before it.
     private(set) var missing: [(wanted: Int, before: Int)] = []
 
     var isExact: Bool {
         self.missing.isEmpty && !self.marks.contains(.unexpected)
     }
 
-    /// Above what a person compares; beyond it only the beginnings are laid side by side.
+    /// The maximum size of the alignment matrix.
+    ///
+    /// Beyond it, only the common prefix is matched.
     private static let cellLimit = 4_000_000
 
-    /// Whatever can be met is met, however much stands between, so that a run is shown where it parted from its path.
+    /// A missing expectation costs far more than an extra event, so the alignment shows where a run left its expected
+    /// path.
     private static let missingCost = 100_000
 
-    /// What has to be forgiven is least.
+    /// Computes the alignment with the lowest cost.
     init(_ wanted: [ExpectedEvent], _ actual: [SimulationResult.Moment.What]) {
         guard (wanted.count + 1) * (actual.count + 1) <= Self.cellLimit else {
             self.compareBeginnings(wanted, actual)
@@ -60,7 +63,7 @@ struct Alignment {
         }
     }
 
-    /// For the rest of both lists from each place on, how much has to be forgiven.
+    /// Returns the cost of aligning the remainders of both lists, for each pair of positions.
     private static func costs(_ wanted: [ExpectedEvent], _ actual: [SimulationResult.Moment.What]) -> [Int] {
         let width = actual.count + 1
         var costs = [Int](repeating: 0, count: (wanted.count + 1) * width)
@@ -112,7 +115,7 @@ extension ExpectedEvent {
         }
     }
 
-    /// As a report shows it.
+    /// The form shown in reports.
     var text: String {
         switch self {
         case .gap: "..."
@@ -126,7 +129,7 @@ extension ExpectedEvent {
 }
 
 extension String {
-    /// Line breaks and runs of spaces become one space each.
+    /// The text on one line, with white space collapsed.
     var onOneLine: String {
         self.split { $0 == " " || $0.isNewline }.joined(separator: " ")
     }

@@ -5,10 +5,10 @@ import RunSimulator
 package import RunVocabulary
 import RunbookSource
 
-/// One line of what was expected beside what happened.
+/// One row of the comparison of expected and actual events.
 package struct ComparisonRow: Hashable, Sendable {
     package enum Mark: String, Hashable, Sendable {
-        /// Nothing was expected there, or anything.
+        /// Nothing specific was expected here.
         case free
         case met
         case missing
@@ -17,23 +17,25 @@ package struct ComparisonRow: Hashable, Sendable {
 
     package var mark: Mark
     package var expected: String
-    /// Since the scenario began; nothing for what did not happen.
+    /// The time since the start of the scenario, or `nil` if the event did not happen.
     package var at: Instant?
     package var happened: String
 }
 
-/// Puts the lists of what is expected beside the one list of what happened.
+/// Merges the lists of expected events with the single list of actual events.
 struct Comparison {
     private let result: SimulationResult
     private var marks: [Int: (mark: ComparisonRow.Mark, expected: String)] = [:]
-    /// By the index of what stands behind them.
+    /// The missing expectations, by the index of the event that follows them.
     private var missing: [Int: [String]] = [:]
 
     init(_ result: SimulationResult) {
         self.result = result
     }
 
-    /// Takes in one list; `indices` say where the things that happened stand among the moments of the rehearsal.
+    /// Adds one aligned list.
+    ///
+    /// `indices` gives the positions of its actual events among the simulation's events.
     mutating func add(_ alignment: Alignment, _ wanted: [ExpectedEvent], at indices: [Int]) {
         for (index, mark) in zip(indices, alignment.marks) {
             switch mark {
@@ -87,7 +89,7 @@ extension SimulationResult.Moment.What {
         if case .left = self { false } else { true }
     }
 
-    /// As a report shows it.
+    /// The form shown in reports.
     var text: String {
         switch self {
         case .entered(let key): key.text

@@ -6,10 +6,10 @@ import RunSimulator
 import RunVocabulary
 package import RunbookSource
 
-/// Which transitions of one runbook its cases walked.
+/// The transition coverage of one runbook's test cases.
 package struct Coverage: Hashable, Sendable {
     package let plan: Plan
-    /// In the order of the runbook.
+    /// The entries in runbook order.
     package let transitions: [Transition]
     private var walkers: [Transition: String] = [:]
     private var excuses: [Transition: CoverageExemption] = [:]
@@ -25,7 +25,7 @@ package struct Coverage: Hashable, Sendable {
         }
     }
 
-    /// Takes in what cannot be walked; the names in it were checked before.
+    /// Adds an exemption, whose names have already been validated.
     package mutating func add(_ excuse: CoverageExemption) {
         for transition in self.transitions where transition.step.text == excuse.step.value {
             if excuse.exits.contains(where: { $0.value == transition.exit.text }) {
@@ -38,7 +38,7 @@ package struct Coverage: Hashable, Sendable {
         self.transitions.filter { self.walkers[$0] != nil }
     }
 
-    /// Those that cannot be walked, with the reason.
+    /// The exempt transitions, with their reasons.
     package var excused: [(transition: Transition, because: String)] {
         self.transitions.compactMap { transition in
             guard self.walkers[transition] == nil, let excuse = self.excuses[transition] else {
@@ -52,7 +52,7 @@ package struct Coverage: Hashable, Sendable {
         self.transitions.filter { self.walkers[$0] == nil && self.excuses[$0] == nil }
     }
 
-    /// What is said to be impossible and was done.
+    /// Diagnostics for exempt transitions that a case did take.
     package var refuted: [Diagnostic] {
         self.transitions.compactMap { transition in
             guard let name = self.walkers[transition], let excuse = self.excuses[transition] else {
@@ -64,7 +64,7 @@ package struct Coverage: Hashable, Sendable {
 }
 
 extension TestFile {
-    /// Names in the file that the runbook does not have.
+    /// Reports the names in the file that the runbook does not have.
     package func problems(against plan: Plan) -> [Diagnostic] {
         let steps = plan.states.map(\.state.step.text)
         let known = Dictionary(grouping: plan.transitions) { $0.step.text }.mapValues { $0.map(\.exit.text) }
@@ -99,9 +99,10 @@ extension TestFile {
         return diagnostics.inSourceOrder()
     }
 
-    /// The same with what the scenarios say that the runbook knows nothing of, such as parameters: all that can be told without a rehearsal.
+    /// Reports unknown names and the scenarios' mismatches with the runbook, such as unknown parameters, without
+    /// simulating.
     package func mistakes(against plan: Plan) -> [Diagnostic] {
-        // What is given to all cases is wrong in each of them.
+        // A mistake in `given` would otherwise be reported for every case.
         var seen: Set<Diagnostic> = []
         let misfits = self.cases.flatMap { Simulation.misfits(of: $0.scenario, with: plan) }
         return (self.problems(against: plan) + misfits.filter { !$0.isForCaseToJudge && seen.insert($0).inserted })

@@ -4,7 +4,9 @@
 import RunVocabulary
 package import RunbookSource
 
-/// Mistakes in a file of tests; those of its scenarios are the scenario's.
+/// Diagnostics for test files.
+///
+/// Scenario errors use the scenario's diagnostics.
 extension Diagnostic {
     package static func untestableRunbook(_ path: String, _ reason: String, at span: SourceSpan) -> Self {
         Self(

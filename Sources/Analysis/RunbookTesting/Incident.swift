@@ -4,19 +4,19 @@
 package import RunSimulator
 package import RunVocabulary
 
-/// One world, and two runbooks of one name in it: what automation without guards did there, and what ours does.
+/// A comparison of two runbooks in one scenario: an unguarded one and ours.
 package struct Incident: Sendable {
     package let name: String
-    /// The scenario's title: what happened, in one line.
+    /// The scenario's one-line title.
     package let title: String
     package let unguarded: Account
     package let guarded: Account
 
-    /// What one of the two did, in words.
+    /// A description of what one of the two runbooks did.
     package struct Account: Hashable, Sendable {
         package let runbook: String
         package let result: SimulationResult
-        /// The codes that the checker has for it.
+        /// The codes of its lint warnings.
         package let warnings: [String]
 
         package init(runbook: String, result: SimulationResult, warnings: [String]) {
@@ -35,12 +35,12 @@ package struct Incident: Sendable {
 }
 
 extension Incident.Account {
-    /// Nothing for clients to bear at the end, and no data lost.
+    /// Whether no outage remains and no data was lost.
     package var isHarmless: Bool {
         self.result.harms.isEmpty
     }
 
-    /// What was sent, alike together: `restart zookeeper on zk1, zk2 (2 at once)`.
+    /// The commands sent, grouped, as in `restart zookeeper on zk1, zk2 (2 at once)`.
     package var acts: [String] {
         var order: [String] = []
         var nodes: [String: [String]] = [:]
@@ -70,7 +70,9 @@ extension Incident.Account {
         }
     }
 
-    /// What it cost, most grave first; empty when nobody noticed.
+    /// The damage, most severe first.
+    ///
+    /// Empty if clients were not affected.
     package var costs: [String] {
         let toll = self.result.toll ?? ClientImpact()
         var costs = self.result.harms.map { "data loss: \($0.text)" }
@@ -87,7 +89,7 @@ extension Incident.Account {
         return costs
     }
 
-    /// How it ended, and why if it says so.
+    /// The outcome, with its reason if there is one.
     package var ending: String {
         let text: String
         switch self.result.ending {
@@ -126,10 +128,10 @@ extension Incident.Account {
     }
 }
 
-// MARK: For people and programs
+// MARK: Output
 
 extension Incident {
-    /// A table of three columns, wide enough for a terminal of 120.
+    /// Formats a three-column table for a terminal with 120 columns.
     package static func table(_ incidents: [Incident]) -> String {
         let widths = [34, 40, 42]
         var lines = [
@@ -157,7 +159,9 @@ extension Incident {
         )
     }
 
-    /// Cells beside one another, each a list of sentences that begin on lines of their own.
+    /// Formats one row.
+    ///
+    /// Each cell is a list of sentences that start on new lines.
     private static func row(_ cells: [[String]], _ widths: [Int]) -> String {
         let columns = zip(cells, widths).map { sentences, width in sentences.flatMap { Self.wrapped($0, width) } }
         let height = max(columns.map(\.count).max() ?? 0, 1)
@@ -175,7 +179,7 @@ extension Incident {
         .joined(separator: "\n")
     }
 
-    /// Lines of at most so many characters; a word that is longer is cut.
+    /// Wraps a sentence to `width` characters, cutting any longer word.
     private static func wrapped(_ sentence: String, _ width: Int) -> [String] {
         var lines: [String] = []
         var line = ""

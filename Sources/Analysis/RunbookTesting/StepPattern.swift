@@ -4,9 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// A step as a test names it: by itself, or with the steps around it.
+/// A pattern for a step in a test, optionally qualified by its enclosing steps.
 ///
-/// Whoever names no iteration, branch or visit means any.
+/// An omitted iteration, branch or visit matches any.
 struct StepPattern {
     /// `start[2]#3`.
     private struct Part {
@@ -26,7 +26,7 @@ struct StepPattern {
                 && (self.visit == nil || self.visit == other.visit ?? "1")
         }
 
-        /// As keys write it.
+        /// Whether the text is a number in the canonical form that step keys use.
         private static func isNumber(_ text: Substring, from least: Int) -> Bool {
             Int(text).map { $0 >= least && "\($0)" == text } ?? false
         }
@@ -57,14 +57,16 @@ struct StepPattern {
         self.parts = text.split(separator: "/").map(Part.init)
     }
 
-    /// The steps around it may be left out from the outside in.
+    /// Whether a step key matches.
+    ///
+    /// Outer steps may be omitted from the pattern.
     func fits(_ key: StepKey) -> Bool {
         let others = Self(key.text).parts
         return self.parts.count <= others.count
             && zip(self.parts.reversed(), others.reversed()).allSatisfy { $0.fits($1) }
     }
 
-    /// Whether the plan has such steps, each right inside the one before.
+    /// Whether the plan has these steps, each directly inside the previous one.
     func mayFit(_ plan: Plan) -> Bool {
         var (candidates, isKnown) = (plan.states.map(\.state), false)
         for part in self.parts {
@@ -73,7 +75,7 @@ struct StepPattern {
             let regions =
                 switch RegionRole(rawValue: String(part.name)) {
                 case _ where isKnown: found.flatMap(part.regions).map { plan[$0] }
-                // What undoes a step has its key.
+                // An undo has the key of the step that it undoes.
                 case .undo: plan.regions.contains { $0.role == .undo } ? plan.regions : []
                 case let list? where list == .onFailure || list == .finally: plan.regions.filter { $0.role == list }
                 default: [PlanRegion]()

@@ -5,53 +5,61 @@ package import RunSimulator
 package import RunVocabulary
 package import RunbookSource
 
-/// The tests of one runbook, as a `*.test.yaml` says them.
+/// The contents of one runbook's `*.test.yaml`.
 package struct TestFile: Hashable, Sendable {
-    /// As the file names it, counted from the file's own folder.
+    /// The runbook's path, relative to the test file's directory.
     package var runbook: Spanned<String>
     package var cases: [TestCase]
     package var excuses: [CoverageExemption]
-    /// What is expected of cases whose scenario is wrong; there are none in a file without a mistake.
+    /// The expectations of cases with an invalid scenario.
+    ///
+    /// Empty in a file without errors.
     package var otherExpectations: [Expectation] = []
 }
 
 /// A scenario, and what the run is expected to do in it.
 package struct TestCase: Hashable, Sendable {
-    /// With the name of its row, if it is one of a table.
+    /// The name, including the row's name for a table case.
     package var name: Spanned<String>
     package var scenario: Scenario
-    /// The case holds when it holds with each of them.
+    /// The random seeds.
+    ///
+    /// The case must pass with each of them.
     package var seeds: ClosedRange<UInt64>
     package var expectation: Expectation
 }
 
-/// What a case expects; what is not said may be anything, save harm.
+/// A case's expectations.
+///
+/// Anything unspecified is allowed, except harm.
 package struct Expectation: Hashable, Sendable {
-    /// How a rehearsal can come out.
+    /// The possible endings of a simulation.
     package enum Ending: String, Hashable, Sendable, CaseIterable {
         case succeeded
         case notNeeded = "not_needed"
         case failed
         case escalated
         case cancelled
-        /// The scenario's time was up, and the run waits for something.
+        /// The scenario's time limit passed while the run was waiting.
         case unfinished
         /// No trigger fired.
         case notStarted = "not_started"
     }
 
     package var ending: Spanned<Ending>?
-    /// What the run's reason contains.
+    /// A substring of the run's reason.
     package var reason: Spanned<String>?
-    /// The steps that are entered, in order; nothing means any.
+    /// The steps that must be entered, in order, or `nil` for any.
     package var path: ExpectedEvents?
     package var avoids: [Spanned<ExpectedEvent>] = []
     package var commands: ExpectedEvents?
     package var notices: ExpectedEvents?
-    /// From the start of the run to its end.
+    /// The maximum duration of the run.
     package var endsWithin: Spanned<Milliseconds>?
     package var endsAfter: Spanned<Milliseconds>?
-    /// Where it says whether data is lost or forked; by default none may be.
+    /// Whether data is expected to be lost or forked.
+    ///
+    /// By default it must not be.
     package var harm: Spanned<Bool>?
 
     package init() {}
@@ -61,24 +69,26 @@ package struct Expectation: Hashable, Sendable {
     }
 }
 
-/// What happens in this order, and where the list stands.
+/// An ordered list of expected events, with its position.
 package struct ExpectedEvents: Hashable, Sendable {
     package var elements: [Spanned<ExpectedEvent>]
     package var span: SourceSpan
 }
 
-/// One element of a list of what is expected.
+/// One expected event.
 package enum ExpectedEvent: Hashable, Sendable {
-    /// Written `...`: anything, as often as it likes.
+    /// A gap, written `...`, which matches any number of events.
     case gap
-    /// A step by its name, or by its whole key where that must be told apart: `start_each[1]/start`.
+    /// A step by its name, or by its full key such as `start_each[1]/start`.
     case step(String)
-    /// Nobody for the node is the engine's own machine.
+    /// A command.
+    ///
+    /// A `nil` node is the engine's own machine.
     case command(NodeName?, String)
     case notice(channel: String?, severity: Severity?, says: String?)
 }
 
-/// A transition that no case can walk, with the reason.
+/// An exemption for a transition that no case can cover, with the reason.
 package struct CoverageExemption: Hashable, Sendable {
     package var step: Spanned<String>
     package var exits: [Spanned<String>]

@@ -7,9 +7,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What stands below `expect`.
+/// Reads `expect`.
 extension TestFileReader {
-    /// Reads it; `nodes` are those of the case's cluster, or nothing when they are not known because the case is wrong elsewhere.
+    /// Reads an expectation.
+    ///
+    /// `nodes` are the case's nodes, or `nil` if another error makes them unknown.
     func expectation(_ node: YAMLNode, nodes: [NodeName]?) -> Expectation? {
         guard let fields = ScenarioFields(node, what: "'expect'", keys: .expectation, self.mistakes) else {
             return nil

@@ -7,12 +7,14 @@ import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// Reads a file of tests from YAML, and finds everything that is wrong with it in one pass.
+/// Reads a test file from YAML, and reports all its errors in one pass.
 ///
-/// A case is a scenario with an `expect` besides: it is merged from what is given to all, what the case says, and what its row says, and
-/// then read by the reader of scenarios.
+/// A case is a scenario plus an `expect`. It is merged from `given`, the case and its table row, and then passed to the
+/// scenario reader.
 package struct TestFileReader {
-    /// Rows of tables included; each is a rehearsal, or several.
+    /// The maximum number of cases, including table rows.
+    ///
+    /// Each needs at least one simulation.
     package static let caseLimit = 2_000
 
     private static let form = ScenarioReader.Form(
@@ -23,22 +25,24 @@ package struct TestFileReader {
     )
 
     let mistakes = ScenarioErrors()
-    /// Of every case, also of those that are wrong elsewhere.
+    /// The names of all cases, including invalid ones.
     private var names: [Spanned<String>] = []
     private var otherExpectations: [Expectation] = []
 
-    /// - Returns: no tests when something is wrong with one of them: a green report must mean all of them.
+    /// Reads a test file.
+    ///
+    /// - Returns: No file if any case has an error, because a passing report must cover all cases.
     package static func read(_ root: YAMLNode) -> (file: TestFile?, diagnostics: [Diagnostic]) {
         let (draft, diagnostics) = self.draft(root)
         return (diagnostics.hasErrors ? nil : draft, diagnostics)
     }
 
-    /// The same with as much as could be read, for whoever looks for more mistakes and runs none of it.
+    /// Reads as much of a test file as possible, for finding further errors without running it.
     package static func draft(_ root: YAMLNode) -> (file: TestFile?, diagnostics: [Diagnostic]) {
         var reader = TestFileReader()
         let file = reader.file(root)
         var diagnostics: [Diagnostic] = []
-        // What is given to all cases is read once for each of them.
+        // `given` is read once per case, so remove the duplicate diagnostics.
         var seen: Set<Diagnostic> = []
         for diagnostic in reader.mistakes.diagnostics where seen.insert(diagnostic).inserted {
             diagnostics.append(diagnostic)
@@ -46,7 +50,7 @@ package struct TestFileReader {
         return (file, diagnostics.inSourceOrder())
     }
 
-    /// Whether the file means to be one of tests.
+    /// Whether the file appears to be a test file.
     package static func isTestFile(_ root: YAMLNode) -> Bool {
         root["tests"] != nil || root["cases"] != nil && root["steps"] == nil
     }
@@ -57,7 +61,7 @@ package struct TestFileReader {
         }
         let cure = "write tests: RUNBOOK.yaml, relative to this file"
         guard Self.isTestFile(root) else {
-            // It is something else: what it has of its own is no mistake of its author.
+            // This is another kind of file, so do not report its keys.
             self.mistakes.report(.scenarioMissing("tests", in: "the test file", at: root.span, help: cure))
             return nil
         }
@@ -100,7 +104,7 @@ package struct TestFileReader {
         return self.refusing(["case", "table", "row"], in: node, "'given'")
     }
 
-    /// The node without keys that have no meaning there, which are reported.
+    /// Removes and reports the keys that are not allowed here.
     private func refusing(_ keys: [String], in node: YAMLNode, _ what: String) -> YAMLNode {
         for key in keys {
             if let pair = node.pair(key) {
@@ -112,12 +116,12 @@ package struct TestFileReader {
 
     private static let knownHere = ["any scenario key"] + KeyTable.given.ownKeys.map(\.name)
 
-    /// All cases, as long as there are not too many.
+    /// Reads all cases, up to the limit.
     private mutating func cases(_ nodes: [YAMLNode], _ given: YAMLNode?) -> [TestCase] {
         var cases: [TestCase] = []
         var count = 0
         for node in nodes {
-            // Aliases make many rows of few lines, so they are counted before they are read.
+            // YAML aliases can expand a few lines into many rows, so count the rows before reading them.
             count += max(node["table"]?.sequence?.count ?? 1, 1)
             guard count <= Self.caseLimit else {
                 self.mistakes.report(.testTooMany("cases", limit: Self.caseLimit, at: node.span))
@@ -193,7 +197,7 @@ package struct TestFileReader {
         )
     }
 
-    // MARK: Excuses
+    // MARK: Exemptions
 
     private func excuse(_ node: YAMLNode) -> CoverageExemption? {
         guard let fields = ScenarioFields(node, what: "an entry of 'cannot_be_walked'", keys: .exemption, self.mistakes)

@@ -6,16 +6,18 @@ package import RunPlan
 package import RunSimulator
 package import RunVocabulary
 
-/// One way out of a step, and where it leads.
+/// One exit of a step and its destination.
 package struct Transition: Hashable, Sendable {
     package var step: StepName
     package var exit: Exit
-    /// In words: a step, or what happens instead.
+    /// A description of the destination: a step, or what happens instead.
     package var destination: String
-    /// Where the step stands in the runbook.
+    /// The step's position in the runbook.
     package var place: Place
 
-    /// How a step is left; the raw values are what reports and files of tests say.
+    /// The way in which a step is left.
+    ///
+    /// The texts appear in reports and test files.
     package struct Exit: Hashable, Sendable {
         package let text: String
 
@@ -36,19 +38,19 @@ package struct Transition: Hashable, Sendable {
         static let ifUnknown = Exit("if_unknown")
         static let granted = Exit("granted")
         static let denied = Exit("denied")
-        /// Nobody answered, or too few, until the time was up.
+        /// The gate timed out without enough votes.
         static let unanswered = Exit("unanswered")
-        /// A notice that arrives and one that does not lead to the same step.
+        /// The exit of a `notify` step, whether or not the notice was delivered.
         static let told = Exit("told")
         static let finished = Exit("finished")
     }
 }
 
 extension Plan {
-    /// Every transition that a run can take, in the order of the runbook.
+    /// All transitions that a run can take, in runbook order.
     ///
-    /// The steps of runbooks that are called are left to the tests of those. Left out, too, is what a step has in common with every other
-    /// one: that it is cancelled, and that it is refused because a selection of the configuration has no node.
+    /// The steps of called runbooks are left to their own tests. The exits that all steps share are also omitted:
+    /// cancellation, and refusal because a configured selection is empty.
     package var transitions: [Transition] {
         let all = self.ownRegions.flatMap { region in
             self[region].states.flatMap { state in
@@ -67,7 +69,7 @@ extension Plan {
             .map(\.element)
     }
 
-    /// The lists of steps that stand in the runbook itself, in the order of the file.
+    /// The runbook's own step lists, in file order.
     private var ownRegions: [RegionID] {
         var found: [RegionID] = []
         var waiting = [Plan.main, self.onFailure, self.finally].compactMap { $0 }
@@ -106,7 +108,7 @@ extension Plan {
         }
     }
 
-    /// The state that a key of the run is about; nothing for steps of runbooks that are called.
+    /// Returns the state for a step key, or `nil` for a step of a called runbook.
     private func state(of key: StepKey) -> PlanState? {
         let isUndo = key.text.hasPrefix("undo/")
         for region in self.ownRegions where (self[region].role == .undo) == isUndo {
@@ -118,10 +120,10 @@ extension Plan {
     }
 }
 
-// MARK: - What there is
+// MARK: - Possible transitions
 
 extension PlanState {
-    /// How the state can be left, and where that leads; outcomes that it cannot have are left out.
+    /// The state's possible exits and their destinations.
     package var exits: [(exit: Transition.Exit, destination: Destination)] {
         var exits = self.ownExits
         if let when = self.when {
@@ -173,7 +175,7 @@ extension PlanState {
         self.routes.failed == self.routes.succeeded
     }
 
-    /// How it was left.
+    /// Returns the exit that an outcome corresponds to.
     func exit(
         by outcome: Outcome,
         chosen: String?,
@@ -194,7 +196,7 @@ extension PlanState {
 }
 
 extension ChooseAction {
-    /// Which branch the reason speaks of, in the machine's own words.
+    /// Returns the branch that the machine's reason refers to.
     fileprivate func exit(_ chosen: String?) -> Transition.Exit? {
         guard let chosen else {
             return nil
@@ -207,7 +209,9 @@ extension ChooseAction {
 }
 
 extension Expression {
-    /// Whether it is about the world, of which not everything is known: parameters and outcomes of steps always are.
+    /// Whether it reads node facts, which can be unknown.
+    ///
+    /// Parameters and step outcomes are always known.
     fileprivate var mayBeUnknown: Bool {
         !self.reads.isEmpty
             || self.cel.referencedPaths.contains { reference in
@@ -219,7 +223,7 @@ extension Expression {
 }
 
 extension Targets? {
-    /// Whether the step itself says something about its targets that may not hold, besides the name of a list.
+    /// Whether the step constrains its targets beyond naming a list, so that they can be refused.
     fileprivate var mayBeRefused: Bool {
         guard let targets = self else {
             return false
@@ -233,10 +237,10 @@ extension Targets? {
     }
 }
 
-// MARK: - What was walked
+// MARK: - Covered transitions
 
 extension Plan {
-    /// The transitions that the run took, by their names in ``Transition``.
+    /// Returns the transitions that a simulation took.
     package func walked(by result: SimulationResult) -> Set<Transition> {
         var entered: [StepKey: Instant] = [:]
         var walked: Set<Transition> = []
@@ -250,7 +254,7 @@ extension Plan {
                 }
                 let length = moment.at.elapsed(since: entered.removeValue(forKey: key) ?? moment.at)
                 let exit = state.exit(by: outcome, chosen: chosen, isAnswered: isAnswered, after: length)
-                // An undo has the name of the step that it undoes: the place tells them apart.
+                // An undo has the name of the step that it undoes, so match the position too.
                 let transition = known[state.step]?.first { $0.exit == exit && $0.place == state.place }
                 if let transition {
                     walked.insert(transition)

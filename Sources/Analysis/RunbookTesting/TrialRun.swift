@@ -6,17 +6,19 @@ import RunSimulator
 import RunVocabulary
 import RunbookSource
 
-/// Rehearses a runbook before it may start without asking anybody.
+/// Simulates a runbook before it is allowed to start without approval.
 ///
-/// Its own tests say best what it should do. One that has none must at least come to an end by itself and harm no data, in a world like the cluster of
-/// the configuration: once with everything well, and once with the first node down of each of its selections.
+/// Its own tests are used if it has any. Otherwise it must end by itself without harming data in a cluster like the
+/// configured one: once healthy, and once with the first node of each selection down.
 package enum TrialRun {
-    /// Of one role; more of them would show nothing new.
+    /// The number of nodes per role.
+    ///
+    /// More would reveal nothing new.
     private static let nodesPerRole = 5
     private static let people = 5
     private static let limit = Milliseconds.minutes(24 * 60)
 
-    /// Why it may not start by itself yet, by the tests that lie beside it; nothing when they are fine.
+    /// Returns the reason that the runbook's tests do not allow automatic starts, or `nil` if they do.
     package static func objection(toTests report: TestReport) -> String? {
         if let mistake = report.files.flatMap(\.mistakes).first {
             return "its tests cannot be run: \(mistake.message)"
@@ -25,7 +27,7 @@ package enum TrialRun {
         return failed.map { "its test '\($0.name.value)' fails; run 'selfheal test' for details" }
     }
 
-    /// The same for one that has no tests.
+    /// Returns the reason that a runbook without tests may not start automatically, or `nil`.
     package static func objection(to plan: Plan, in inventory: Inventory) -> String? {
         let world = self.world(like: inventory, for: plan)
         for isBroken in [false, true] {
@@ -56,7 +58,7 @@ package enum TrialRun {
         return nil
     }
 
-    // MARK: The world
+    // MARK: The simulated cluster
 
     private static func world(like inventory: Inventory, for plan: Plan) -> Scenario {
         var scenario = Scenario(name: "trial", span: .wholeFile(plan.source))
@@ -99,7 +101,7 @@ package enum TrialRun {
         return scenario
     }
 
-    /// Enough of them for every gate, each with all that is asked for.
+    /// Returns enough approvers for every gate, each with all the required roles.
     private static func people(for plan: Plan) -> [Scenario.Person] {
         let approvers = plan.states.flatMap { entry -> [Approver] in
             if case .approve(let gate) = entry.state.action { gate.from } else { [] }
@@ -126,7 +128,7 @@ package enum TrialRun {
         }
     }
 
-    /// A value for each parameter that an alert's label would give.
+    /// Returns an example value for each parameter that an alert label would supply.
     private static func examples(for plan: Plan, _ world: Scenario) -> [String: String] {
         var values: [String: String] = [:]
         for parameter in plan.parameters where parameter.defaultValue == nil {

@@ -4,9 +4,9 @@
 import RunbookYAML
 
 extension YAMLNode {
-    /// This node with what the other one says in place of, or besides, its own.
+    /// Returns this node overridden by `other`.
     ///
-    /// Mappings are merged key by key, all the way down; anything else is replaced as a whole. Every value keeps the place it was written at.
+    /// Mappings are merged recursively by key, and anything else is replaced. Every value keeps its source position.
     func overlaid(by other: YAMLNode) -> YAMLNode {
         guard let own = self.mapping, let theirs = other.mapping else {
             return other
@@ -23,12 +23,13 @@ extension YAMLNode {
         return YAMLNode(kind: .mapping(pairs), span: other.span, alias: other.alias)
     }
 
-    /// Lists of what befalls a world: a case adds to those that are given.
+    /// The lists that a case extends instead of replacing.
     ///
-    /// Of two answers the later one counts, and of two mishaps the first one, so that the more particular stands last or first.
+    /// The last matching answer wins, but the first matching command entry does, so the more specific entries go last
+    /// or first accordingly.
     private static let adding = ["timeline", "answers", "commands"]
 
-    /// What a case or a row says, over what is given to it.
+    /// Merges a case or a row over the values that it inherits.
     func given(to other: YAMLNode) -> YAMLNode {
         guard let pairs = other.mapping else {
             return self.overlaid(by: other)

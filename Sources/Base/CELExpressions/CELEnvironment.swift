@@ -1,13 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an expression may refer to, and with which types.
+/// The variables and functions available to an expression, with their types.
 package struct CELEnvironment: Hashable, Sendable {
-    /// A name with dots, such as `cluster.id`, is one variable and wins over a field of `cluster`.
+    /// The variables by name.
+    ///
+    /// A dotted name such as `cluster.id` is one variable and takes precedence over a field of `cluster`.
     package var variables: [String: CELType]
-    /// Functions of the host, next to the standard ones.
+    /// The host's functions, in addition to the standard ones.
     package var functions: [CELFunctionDeclaration]
-    /// Whether the host will know time zones by name; else only `UTC` and fixed offsets may be written.
+    /// Whether the host supports named time zones.
+    ///
+    /// If not, only `UTC` and fixed offsets are allowed.
     package var hasNamedZones: Bool
 
     package init(
@@ -54,14 +58,14 @@ package struct CELFunctionDeclaration: Hashable, Sendable {
         Self(name, isMethod: false, [parameter], result, isVariadic: true)
     }
 
-    /// Without the receiver.
+    /// The parameter types without the receiver.
     var argumentTypes: [CELType] {
         Array(self.isMethod ? self.parameters.dropFirst() : self.parameters[...])
     }
 }
 
 extension CELFunctionDeclaration: CustomStringConvertible {
-    /// As documentation writes it: `list(T).contains(T) -> bool`.
+    /// The signature in documentation style, such as `list(T).contains(T) -> bool`.
     package var description: String {
         let arguments = self.argumentTypes.map(\.description).joined(separator: ", ")
         let receiver = self.isMethod ? "\(self.parameters[0])." : ""
@@ -69,16 +73,15 @@ extension CELFunctionDeclaration: CustomStringConvertible {
     }
 }
 
-/// The functions of the host, for evaluation.
+/// The implementations of the host's functions.
 ///
-/// The body gets the name and the arguments, the receiver first, and never an argument that is unknown,
-/// an interval or a partial list; their elements and fields may still be unknown. It may answer
-/// `.unknown`, and `nil` means that there is no such function.
+/// The body receives the function name and the arguments, receiver first. An argument is never unknown, an interval or
+/// a partial list, but its elements and fields may be unknown. The body may return `.unknown`, and returns `nil` if
+/// there is no such function.
 package struct CELHostFunctions: Sendable {
     package typealias Body = @Sendable (_ name: String, _ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue?
 
-    /// The seconds east of UTC that clocks of a named zone show at a moment, which is given in seconds since 1970;
-    /// `nil` for a zone that is not known.
+    /// Returns a named zone's offset in seconds east of UTC at a Unix time, or `nil` if the zone is unknown.
     package typealias ZoneOffset = @Sendable (_ zone: String, _ moment: Int64) -> Int64?
 
     let body: Body
@@ -90,7 +93,7 @@ package struct CELHostFunctions: Sendable {
 
     package static let none = CELHostFunctions { _, _ throws(CELEvaluationError) in nil }
 
-    /// The same functions, and time zones by name for the getters of timestamps.
+    /// Returns a copy that supports named time zones in timestamp getters.
     package func with(zones: @escaping ZoneOffset) -> Self {
         var copy = self
         copy.zoneOffset = zones
@@ -101,7 +104,7 @@ package struct CELHostFunctions: Sendable {
 /// The values of variables during one evaluation.
 package struct CELActivation: Hashable, Sendable {
     private var variables: [String: CELValue]
-    /// Whether looking for `a.b` as one name can succeed at all.
+    /// Whether any variable has a dotted name such as `a.b`.
     private(set) var hasQualifiedNames: Bool
 
     static let empty = CELActivation()
@@ -119,14 +122,14 @@ package struct CELActivation: Hashable, Sendable {
         }
     }
 
-    /// An inner scope, in which `name` hides an outer one.
+    /// Returns an inner scope in which `name` shadows any outer variable.
     package func adding(_ name: String, _ value: CELValue) -> Self {
         var copy = self
         copy[name] = value
         return copy
     }
 
-    /// Sorted.
+    /// The names, sorted.
     package var names: [String] {
         self.variables.keys.sorted()
     }

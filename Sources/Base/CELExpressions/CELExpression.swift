@@ -3,11 +3,11 @@
 
 import Synchronization
 
-/// An expression of the Common Expression Language, parsed.
+/// A parsed Common Expression Language (CEL) expression.
 ///
-/// Two expressions are equal when their texts are.
+/// Two expressions are equal if their texts are equal.
 package struct CELExpression: Sendable {
-    /// One reference, because expressions are copied more often than they are looked at.
+    /// Boxed, because expressions are copied more often than they are read.
     private let parsed: Parsed
 
     private final class Parsed: Sendable {
@@ -16,12 +16,12 @@ package struct CELExpression: Sendable {
         let slotCount: Int
         let references: [CELReference]
         let names: [String]
-        /// The address of ``pathTree``, of which one count is ours; zero as long as nobody has asked for it.
+        /// The address of the retained ``pathTree``, or zero before its first use.
         ///
-        /// `AtomicLazyReference` does the same and takes longer for it than many an expression takes.
+        /// `AtomicLazyReference` would work, but is slower than evaluating many expressions.
         private let pathTreeAddress = Atomic<UInt>(0)
 
-        /// Made when it is first asked for: most expressions are checked and never evaluated.
+        /// Built on first use, because most expressions are checked but never evaluated.
         var pathTree: CELPathTree {
             if let known = UnsafeRawPointer(bitPattern: self.pathTreeAddress.load(ordering: .acquiring)) {
                 return Unmanaged<CELPathTree>.fromOpaque(known).takeUnretainedValue()
@@ -60,11 +60,13 @@ package struct CELExpression: Sendable {
     }
 
     package var text: String { self.parsed.text }
-    /// The same for copies of one expression, as long as there are any; equal texts that were parsed apart have two.
+    /// An identity shared by all live copies of one expression.
+    ///
+    /// Equal texts that were parsed separately have different identities.
     package var identity: ObjectIdentifier { ObjectIdentifier(self.parsed) }
     /// The syntax tree.
     package var root: CELNode { self.parsed.root }
-    /// How many macro variables are alive at once, at most.
+    /// The maximum number of macro variables in scope at once.
     var slotCount: Int { self.parsed.slotCount }
 
     private init(text: String, root: CELNode, slotCount: Int) {
@@ -81,9 +83,9 @@ package struct CELExpression: Sendable {
         return (CELExpression(text: text, root: root, slotCount: parser.slotCount), problems)
     }
 
-    /// The type of the result, and what is wrong with it.
+    /// Returns the result type and any problems.
     ///
-    /// A mistake is reported once: the subexpressions around it stay quiet.
+    /// Each mistake is reported once, and not again for the enclosing expressions.
     package func check(
         in environment: CELEnvironment,
         expecting expected: CELType? = nil
@@ -92,10 +94,10 @@ package struct CELExpression: Sendable {
         return checker.check(self.root, expecting: expected)
     }
 
-    /// The value, which may be unknown.
+    /// Evaluates the expression to a value, which may be unknown.
     ///
-    /// Evaluation does not need a check: what a check would refuse fails with an error. Every node visited
-    /// and every element or 16 bytes produced costs one; at `costLimit` the evaluation is given up.
+    /// A prior check is not required: an ill-typed expression throws. Each node visited, and each element or 16 bytes
+    /// produced, costs 1. Evaluation stops at `costLimit`.
     package func evaluate(
         _ activation: CELActivation,
         hostFunctions: CELHostFunctions = .none,
@@ -110,10 +112,10 @@ package struct CELExpression: Sendable {
         return try evaluator.evaluate(self.root)
     }
 
-    /// The same expression for who looks up whole paths instead of names.
+    /// The form of the expression for callers that resolve whole paths instead of names.
     package var pathTree: CELPathTree { self.parsed.pathTree }
 
-    /// What the expression reads, in the order of the text, with repetitions.
+    /// The paths that the expression reads, in source order, including duplicates.
     package var referencedPaths: [CELReference] { self.parsed.references }
 
     /// The names the expression needs from its environment, sorted.

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something the author of an expression should know.
+/// A problem found while parsing or checking an expression.
 ///
-/// Parsing and checking append problems and carry on; they do not throw. Wording follows one rule:
-/// lower case, no full stop, the thing itself in quotes.
+/// The parser and checker collect problems and continue instead of throwing. Messages are lowercase, have no full stop,
+/// and quote the offending text.
 package struct CELProblem: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         /// The text is not CEL.
@@ -20,7 +20,7 @@ package struct CELProblem: Hashable, Sendable {
         case wrongType
         /// A `${{ … }}` in a template is malformed.
         case template
-        /// A constant regular expression that is none.
+        /// A constant regular expression is invalid.
         case pattern
     }
 
@@ -28,21 +28,23 @@ package struct CELProblem: Hashable, Sendable {
     package var message: String
     /// UTF-8 byte offsets into the parsed text.
     package var range: Range<Int>
-    /// Something the author can do.
+    /// A suggested fix.
     package var help: String?
-    /// When the text at ``range`` is nearly a name that exists.
+    /// A spelling correction, if the text at ``range`` resembles an existing name.
     package var slip: Typo?
 
-    /// A name that is nearly another one.
+    /// A misspelled name and its correction.
     package struct Typo: Hashable, Sendable {
         package let written: String
         package let meant: String
 
-        /// Ready to be the help of a problem.
+        /// The help text that suggests the correction.
         package var help: String { "did you mean '\(self.meant)'?" }
     }
 
-    /// With a slip, the help is to write the name that was meant.
+    /// Creates a problem.
+    ///
+    /// If `slip` is given, the help suggests the correct name.
     package init(_ kind: Kind, _ message: String, at range: Range<Int>, help: String? = nil, slip: Typo? = nil) {
         self.kind = kind
         self.message = message
@@ -59,9 +61,9 @@ package struct CELProblem: Hashable, Sendable {
     }
 }
 
-/// Why an expression has no value.
+/// An error from evaluating an expression.
 ///
-/// `&&`, `||`, `all` and `exists` absorb errors when another operand decides the result, except
+/// `&&`, `||`, `all` and `exists` absorb errors when another operand decides the result. The exception is
 /// ``Kind/costExceeded``, which always ends the evaluation.
 package struct CELEvaluationError: Error, Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
@@ -76,12 +78,12 @@ package struct CELEvaluationError: Error, Hashable, Sendable {
         case invalidArgument
         /// The evaluation was stopped at its cost limit.
         case costExceeded
-        /// A function of the host could not answer.
+        /// A host function failed.
         case hostFunction
     }
 
     package var kind: Kind
-    /// Lower case, no full stop, the thing itself in quotes.
+    /// The message, in lowercase without a full stop, with the offending text in quotes.
     package var message: String
     /// UTF-8 byte offsets into the expression; `nil` only until the evaluator has filled it in.
     package var range: Range<Int>?
@@ -104,22 +106,23 @@ package struct CELEvaluationError: Error, Hashable, Sendable {
     }
 }
 
-/// Limits on what is accepted; all are generous for people and tight for accidents.
+/// Input limits, set well above the needs of handwritten expressions.
 package enum CELLimits {
-    /// Most UTF-8 bytes of one expression.
+    /// The maximum length of an expression in UTF-8 bytes.
     package static let textBytes = 65_536
-    /// Deepest nesting of a syntax tree; operators in a row (`a + b + c`) nest, `&&` and `||` do not.
+    /// The maximum depth of a syntax tree.
+    ///
+    /// Operator chains such as `a + b + c` nest, but `&&` and `||` do not.
     package static let nesting = 200
-    /// Most problems reported for one expression.
+    /// The maximum number of problems reported for one expression.
     package static let problems = 20
-    /// Most reasons kept by one ``CELUnknown``.
+    /// The maximum number of reasons in one ``CELUnknown``.
     package static let unknownReasons = 8
-    /// The cost limit when the caller names none.
     package static let defaultCost = 100_000
-    /// Most UTF-8 bytes of one regular expression.
+    /// The maximum length of a regular expression in UTF-8 bytes.
     package static let patternBytes = 4_096
-    /// Most instructions that a regular expression may become.
+    /// The maximum number of instructions in a compiled regular expression.
     package static let patternInstructions = 10_000
-    /// Most repetitions that `{n}` may ask for.
+    /// The maximum count in `{n}`.
     package static let patternRepetitions = 1_000
 }

@@ -12,7 +12,7 @@ package struct CELTemplate: Hashable, Sendable {
 
     package struct Interpolation: Hashable, Sendable {
         package let expression: CELExpression
-        /// Where the expression's own offset 0 is in the template.
+        /// The offset of the expression in the template.
         package let offset: Int
         /// From `${{` to `}}`, both included.
         package let range: Range<Int>
@@ -30,7 +30,9 @@ package struct CELTemplate: Hashable, Sendable {
         }
     }
 
-    /// The expression of a template that is nothing else, whose value then keeps its type.
+    /// The expression, if it is the whole template.
+    ///
+    /// Its value then keeps its type.
     package var soleExpression: CELExpression? {
         guard self.parts.count == 1, case .expression(let interpolation) = self.parts[0] else {
             return nil
@@ -52,7 +54,7 @@ package struct CELTemplate: Hashable, Sendable {
 
     /// The template, or `nil` and at least one problem.
     package static func parse(_ text: String) -> (CELTemplate?, [CELProblem]) {
-        // Most words of commands have nothing in them.
+        // Most command arguments contain no expression.
         guard text.utf8.contains(UInt8(ascii: "$")) else {
             return (CELTemplate(text: text, parts: text.isEmpty ? [] : [.literal(text)]), [])
         }
@@ -64,16 +66,19 @@ package struct CELTemplate: Hashable, Sendable {
         return (CELTemplate(text: text, parts: parts), [])
     }
 
-    /// The template that says exactly this, whatever is in it.
+    /// Returns a template that evaluates to exactly `text`, escaping it as needed.
     package static func literal(_ text: String) -> CELTemplate {
-        // By bytes, as it is read: an accent behind an opening makes another character of it, and no other opening.
+        // Split by bytes, as the parser does. A combining accent after an opening delimiter changes the `Character` but
+        // not the delimiter.
         let opening = CELTemplateParser.opening
         let pieces = Array(text.utf8).split(separator: opening, omittingEmptySubsequences: false)
         let escaped = Array(pieces.joined(separator: [UInt8(ascii: "$")] + opening))
         return CELTemplate(text: String(decoding: escaped, as: UTF8.self), parts: text.isEmpty ? [] : [.literal(text)])
     }
 
-    /// What is wrong with the expressions, with ranges in the template.
+    /// Type-checks the expressions.
+    ///
+    /// The problems have ranges in the template.
     package func check(in environment: CELEnvironment) -> [CELProblem] {
         self.interpolations.flatMap { interpolation in
             interpolation.expression.check(in: environment).1.map { $0.shifted(by: interpolation.offset) }
@@ -176,7 +181,7 @@ private struct CELTemplateParser {
         self.position = end + Self.closing.count
         let text = String(decoding: self.bytes[offset..<end], as: UTF8.self)
         let (expression, found) = CELExpression.parse(text)
-        // What has the next opening in it ends before that: one '}' too few is one mistake.
+        // An expression cannot extend past the next opening delimiter. This reports a missing '}' as one mistake.
         if !found.isEmpty, let next = self.bytes[offset..<end].firstRange(of: Self.opening)?.lowerBound {
             self.problems.append(
                 CELProblem(
@@ -198,7 +203,7 @@ private struct CELTemplateParser {
         self.parts.append(.expression(.init(expression: expression, offset: offset, range: range)))
     }
 
-    /// The `}}` that is neither in a string nor closes maps.
+    /// Finds the `}}` that is outside strings and does not close map literals.
     private func end(from start: Int) -> Int? {
         var index = start
         var level = 0
@@ -230,7 +235,9 @@ private struct CELTemplateParser {
         return nil
     }
 
-    /// Where an expression with a mistake in its strings or braces probably ends; the parser will say what is wrong.
+    /// Guesses the end of an expression with unbalanced quotes or braces.
+    ///
+    /// The parser then reports the error.
     private func firstClosing(from start: Int) -> Int? {
         guard start + Self.closing.count <= self.bytes.count else {
             return nil

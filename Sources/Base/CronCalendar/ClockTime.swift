@@ -3,12 +3,12 @@
 
 package import RunVocabulary
 
-/// A minute as a clock on the wall shows it, without saying where: `2026-11-22 03:30`.
+/// A wall-clock time without a time zone, such as `2026-11-22 03:30`.
 package struct ClockTime: Hashable, Comparable, Sendable {
     /// Counted as if the clock were UTC.
     let minutes: Int64
 
-    /// Nothing when it is no such text, or no such day.
+    /// Fails if the text is malformed or the date does not exist.
     package init?(_ text: String) {
         let bytes = Array(text.utf8)
         let shape = Array("0000-00-00 00:00".utf8)
@@ -37,7 +37,8 @@ package struct ClockTime: Hashable, Comparable, Sendable {
 }
 
 extension ZoneRules {
-    /// When clocks there show it: the first time if they do twice, and when they have been set if they never do.
+    /// Returns the instant of a wall-clock time: its first occurrence if it is repeated, or the end of the gap if it is
+    /// skipped.
     package func moment(of time: ClockTime) -> Instant {
         let civil = time.minutes * 60
         let stretch = self.stretch(from: civil, through: civil)

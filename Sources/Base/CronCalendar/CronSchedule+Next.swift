@@ -3,23 +3,25 @@
 
 package import RunVocabulary
 
-/// When a schedule comes.
+/// Computes the occurrences of a schedule.
 ///
-/// Clocks are set twice a year in many places. A time that is skipped comes when clocks have been set; a time that clocks show twice comes
-/// the first time. What comes in every hour (`*` in its field) goes by time that passes instead: no hour is skipped, and of two hours that
-/// are the same each has its own.
+/// At a daylight saving change, a skipped time fires at the end of the gap, and a repeated time fires only the first
+/// time. A schedule with `*` in its hour field follows elapsed time instead: it skips no hour and fires in both
+/// occurrences of a repeated hour.
 extension CronSchedule {
-    /// Between two 29 Februaries that fall on the same weekday, with a year that ends a century between them, lie forty years.
+    /// The search horizon in days.
+    ///
+    /// Two 29 Februaries on the same weekday can be forty years apart across the end of a century.
     private static let daysToLook = Int64(15_000)
-    /// What was missed is counted up to here.
+    /// The maximum number of missed occurrences to count.
     private static let missedLimit = 1_000
 
-    /// The first time after a moment; nothing when there is none within forty years.
+    /// Returns the first occurrence after `moment`, or `nil` if there is none within forty years.
     package func next(after moment: Instant, in zone: ZoneRules) -> Instant? {
         let seconds = CivilTime.floor(moment.milliseconds, by: 1_000)
         let today = Self.day(seconds, in: zone)
         for day in (today - 1)..<(today + Self.daysToLook) where self.comes(on: day) {
-            // What is skipped at the end of a day comes on the next, which may have a time of its own.
+            // A time skipped at the end of a day fires on the next day, which may have its own occurrences.
             let times = self.times(on: day, in: zone) + self.times(on: day + 1, in: zone)
             if let first = times.filter({ $0 > seconds }).min() {
                 return Instant(milliseconds: first * 1_000)
@@ -30,11 +32,11 @@ extension CronSchedule {
 
     package struct Due: Hashable, Sendable {
         package var last: Instant
-        /// How many times there were; no more than a thousand are counted.
+        /// The number of occurrences, capped at 1,000.
         package var count: Int
     }
 
-    /// The times after one moment, up to and with another.
+    /// Returns the occurrences after `begin`, up to and including `end`.
     package func due(after begin: Instant, through end: Instant, in zone: ZoneRules) -> Due? {
         guard let first = self.next(after: begin, in: zone), first <= end else {
             return nil
@@ -65,7 +67,9 @@ extension CronSchedule {
         CivilTime.floor(seconds + zone.offset(at: seconds), by: CivilTime.secondsPerDay)
     }
 
-    /// Seconds since 1970 at which it comes for a day; some may fall on the next one.
+    /// Returns the Unix times of a day's occurrences.
+    ///
+    /// Some may fall on the next day.
     private func times(on day: Int64, in zone: ZoneRules) -> [Int64] {
         guard self.comes(on: day) else {
             return []

@@ -3,7 +3,7 @@
 
 import RunVocabulary
 
-/// When clocks are set every year, as in `CET-1CEST,M3.5.0,M10.5.0/3`, the notation of POSIX for `TZ`.
+/// A yearly daylight saving rule in POSIX `TZ` notation, such as `CET-1CEST,M3.5.0,M10.5.0/3`.
 struct YearlyRule: Hashable, Sendable {
     private struct Summer: Hashable, Sendable {
         let offset: Int64
@@ -29,7 +29,7 @@ struct YearlyRule: Hashable, Sendable {
     private let winter: Int64
     private let summer: Summer?
 
-    /// Nothing when the text is no such rule.
+    /// Fails if the text is not a valid rule.
     init?(_ text: some Sequence<UInt8>) {
         var reader = Reader(rest: Array(text)[...])
         guard reader.skipName(), let winter = reader.time() else {
@@ -57,12 +57,12 @@ struct YearlyRule: Hashable, Sendable {
         let year = CivilTime.date(CivilTime.floor(seconds + self.winter, by: CivilTime.secondsPerDay)).year
         let begin = Self.seconds(summer.begin, in: year) - self.winter
         let end = Self.seconds(summer.end, in: year) - summer.offset
-        // South of the equator summer goes over the end of the year.
+        // In the southern hemisphere, summer spans the end of the year.
         let isSummer = begin < end ? seconds >= begin && seconds < end : seconds >= begin || seconds < end
         return isSummer ? summer.offset : self.winter
     }
 
-    /// The moments of a year at which clocks are set.
+    /// Returns the times of a year's clock changes.
     func changes(in year: Int64) -> [Int64] {
         self.summer.map { summer in
             [Self.seconds(summer.begin, in: year) - self.winter, Self.seconds(summer.end, in: year) - summer.offset]

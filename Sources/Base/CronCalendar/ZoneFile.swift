@@ -1,15 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads a file of the system's database of time zones: the format of RFC 9636, in its versions 2 and later.
+/// Parses a file of the system's time zone database (RFC 9636, version 2 or later).
 extension ZoneRules {
     package struct Unreadable: Error, Hashable, Sendable {
         package let reason: String
     }
 
-    /// No file of the database comes near it.
+    /// The size limit, which is far above any real zone file.
     package static let fileLimit = 256 * 1_024
-    /// Counts in the header: of UTC marks, standard marks, leap seconds, transitions, kinds of local time, and letters.
+    /// The number of counts in the header: UT indicators, standard indicators, leap seconds, transitions, local time
+    /// types and designation bytes.
     private static let counts = 6
 
     package init(name: String, file bytes: [UInt8]) throws(Unreadable) {
@@ -17,7 +18,7 @@ extension ZoneRules {
             throw Unreadable(reason: "it is longer than \(Self.fileLimit) bytes")
         }
         var reader = Reader(bytes: bytes)
-        // The part for programs of thirty years ago comes first.
+        // The legacy version 1 block comes first.
         let old = try reader.header()
         guard old.version >= UInt8(ascii: "2") else {
             throw Unreadable(reason: "its format version is older than 2")

@@ -3,16 +3,16 @@
 
 package import RunVocabulary
 
-/// What clocks of a time zone show, as its file in the system's database says.
+/// The rules of a time zone, from the system's database.
 ///
-/// Seconds count from 1970 UTC. *Civil* seconds are what a clock there shows, counted as if it were UTC.
+/// Seconds are Unix time. *Civil* seconds are the zone's wall-clock time, counted as if it were UTC.
 package struct ZoneRules: Hashable, Sendable {
     /// As in `Europe/Berlin`.
     package let name: String
-    /// Before the first transition.
+    /// The offset before the first transition.
     private let first: Int64
     private let transitions: [Transition]
-    /// What holds after the last transition.
+    /// The rule after the last transition.
     private let tail: YearlyRule?
 
     struct Transition: Hashable, Sendable {
@@ -21,7 +21,7 @@ package struct ZoneRules: Hashable, Sendable {
         let offset: Int64
     }
 
-    /// A moment at which clocks are set.
+    /// A clock change.
     struct Change: Hashable, Sendable {
         let at: Int64
         let before: Int64
@@ -37,10 +37,10 @@ package struct ZoneRules: Hashable, Sendable {
         self.tail = tail
     }
 
-    /// No clock is further from UTC than this.
+    /// An upper bound on any zone's offset from UTC.
     private static let reach = Int64(26 * 3_600)
 
-    /// How many seconds east of UTC clocks are set at a moment.
+    /// Returns the offset at a time, in seconds east of UTC.
     package func offset(at seconds: Int64) -> Int64 {
         guard let last = self.transitions.last else {
             return self.tail?.offset(at: seconds) ?? self.first
@@ -65,7 +65,7 @@ package struct ZoneRules: Hashable, Sendable {
         return low
     }
 
-    /// Every time that clocks are set within a span, in order.
+    /// Returns the clock changes within a span, in order.
     private func changes(from begin: Int64, through end: Int64) -> [Change] {
         var moments = self.transitions[self.firstTransition(after: begin - 1)..<self.firstTransition(after: end)].map(
             \.at
@@ -82,7 +82,7 @@ package struct ZoneRules: Hashable, Sendable {
         }
     }
 
-    /// What clocks do around a span of civil time.
+    /// Returns the offsets and clock changes around a span of civil time.
     func stretch(from begin: Int64, through end: Int64) -> Stretch {
         Stretch(
             first: self.offset(at: begin - Self.reach),
@@ -94,7 +94,7 @@ package struct ZoneRules: Hashable, Sendable {
         let first: Int64
         let changes: [Change]
 
-        /// The offset everywhere in it, if clocks are not set.
+        /// The offset, if the span has no clock change.
         var constantOffset: Int64? {
             self.changes.isEmpty ? self.first : nil
         }
@@ -103,19 +103,19 @@ package struct ZoneRules: Hashable, Sendable {
             self.changes.last { $0.at <= seconds }?.after ?? self.first
         }
 
-        /// When clocks show a time: never when it is skipped, twice when clocks are set back over it.
+        /// Returns the instants of a civil time: none if it is skipped, and two if it is repeated.
         func moments(of civil: Int64) -> [Int64] {
             let offsets = Set([self.first] + self.changes.map(\.after))
             return offsets.map { civil - $0 }.filter { $0 + self.offset(at: $0) == civil }.sorted()
         }
 
-        /// The end of the gap that a time falls into which clocks never show.
+        /// Returns the end of the gap that contains a skipped civil time.
         func endOfGap(over civil: Int64) -> Int64? {
             self.changes.first { $0.at + $0.before <= civil && civil < $0.at + $0.after }?.at
         }
     }
 
-    /// `2026-11-22 03:30`, as clocks there show it.
+    /// Formats a time in this zone, as in `2026-11-22 03:30`.
     package func text(_ moment: Instant) -> String {
         let seconds = CivilTime.floor(moment.milliseconds, by: 1_000)
         let civil = seconds + self.offset(at: seconds)

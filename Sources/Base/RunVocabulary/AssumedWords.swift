@@ -1,19 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What people say at a gate, as a proof assumes it.
+/// An approver's answer at a gate, as an assumption for verification.
 ///
-/// Raw values are what runbooks say.
+/// The raw values are the names used in runbooks.
 package enum ApprovalAnswer: String, Hashable, Sendable, Codable, CaseIterable {
     case granted = "granted"
     case denied = "denied"
-    /// Nobody says anything in time.
+    /// The gate times out without a vote.
     case expired = "expired"
 }
 
-/// How a node is when the run begins, as a proof assumes it.
+/// A node's initial state, as an assumption for verification.
 ///
-/// Raw values are what runbooks and the command line say.
+/// The raw values are the names used in runbooks and on the command line.
 package enum NodeInitialState: String, Hashable, Sendable, Codable, CaseIterable {
     case up = "up"
     case down = "down"
@@ -21,6 +21,6 @@ package enum NodeInitialState: String, Hashable, Sendable, Codable, CaseIterable
     case behind = "behind"
     /// Down, and its disk is empty.
     case lost = "lost"
-    /// Nobody reaches it.
+    /// Unreachable.
     case cut = "cut"
 }

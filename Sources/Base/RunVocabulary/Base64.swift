@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Bytes as text of 64 characters (RFC 4648).
+/// Base64 encoding and decoding (RFC 4648).
 package enum Base64 {
     package static func text(_ bytes: [UInt8]) -> String {
         let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
@@ -37,7 +37,7 @@ package enum Base64 {
     }
 }
 
-/// Turns base64 back into bytes, a line at a time.
+/// Decodes Base64 one line at a time.
 package struct Base64Decoder {
     package private(set) var bytes: [UInt8] = []
     private var bits: UInt32 = 0

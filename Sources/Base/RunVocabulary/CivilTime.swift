@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Days and minutes as people write them, without a zone; a day is counted from 1 January 1970.
+/// Calendar dates and times without a time zone.
+///
+/// Days are counted from 1 January 1970.
 package enum CivilTime {
     package struct Date: Hashable, Sendable {
         package var year: Int64
@@ -18,7 +20,7 @@ package enum CivilTime {
     }
 
     package static let secondsPerDay = Int64(86_400)
-    /// After so many years the calendar repeats, weekdays included.
+    /// The length of the 400-year cycle after which the calendar repeats, including weekdays.
     private static let daysPerEra = Int64(146_097)
     private static let yearsPerEra = Int64(400)
     /// From 1 March of the year 0 to 1 January 1970.

@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The SHA-256 of some bytes: what a run pins its plan by, and what an approval binds to.
+/// A SHA-256 digest, used to pin a run to its plan and to bind approvals.
 ///
-/// It says that two contents are the same, not who wrote them; signatures are another matter.
+/// It shows that two contents are equal, but does not authenticate their author.
 package struct ContentDigest: Hashable, Sendable {
-    // Four words instead of an array, so that a digest can be copied and compared without memory of its own.
+    // Four words instead of an array, so that copying and comparing need no allocation.
     private var words: (UInt64, UInt64, UInt64, UInt64)
 
     package static func == (left: Self, right: Self) -> Bool { left.words == right.words }
@@ -23,7 +23,7 @@ package struct ContentDigest: Hashable, Sendable {
         self = hasher.finish()
     }
 
-    /// The digest of a value's canonical form, so that neither order nor spelling matters.
+    /// Computes the digest of a value's canonical form, which ignores member order and formatting.
     package init(ofCanonical value: JSON) {
         self.init(of: value.canonicalBytes)
     }
@@ -48,7 +48,9 @@ package struct ContentDigest: Hashable, Sendable {
         .joined()
     }
 
-    /// The first 12 digits, for people: long enough to tell the plans of a team apart, never to be trusted.
+    /// The first 12 digits, for display.
+    ///
+    /// They are enough to tell a team's plans apart, but not for security.
     package var short: String { String(self.hexadecimal.prefix(12)) }
 }
 
@@ -60,7 +62,9 @@ extension ContentDigest: LosslessStringConvertible {
     /// `sha256:` and 64 hexadecimal digits.
     package var description: String { Self.prefix + self.hexadecimal }
 
-    /// Reads exactly what ``description`` writes; anything else, uppercase digits too, is nil.
+    /// Parses exactly the format of ``description``.
+    ///
+    /// Any other text fails, including uppercase digits.
     package init?(_ description: String) {
         let digits = Array(description.utf8.dropFirst(Self.prefix.utf8.count))
         guard description.hasPrefix(Self.prefix), digits.count == 64 else { return nil }
@@ -98,7 +102,7 @@ extension ContentDigest: Codable {
 
 // MARK: SHA-256
 
-/// SHA-256 over bytes that arrive in pieces (FIPS 180-4).
+/// Incremental SHA-256 (FIPS 180-4).
 package struct ContentHasher: Sendable {
     private var state: [UInt32] = [
         0x6a09_e667, 0xbb67_ae85, 0x3c6e_f372, 0xa54f_f53a, 0x510e_527f, 0x9b05_688c, 0x1f83_d9ab, 0x5be0_cd19,
@@ -146,7 +150,7 @@ package struct ContentHasher: Sendable {
         return ContentDigest(words: (words[0], words[1], words[2], words[3]))
     }
 
-    /// Takes in whole blocks.
+    /// Processes whole blocks.
     private mutating func compress(_ blocks: UnsafeBufferPointer<UInt8>) {
         self.schedule.withUnsafeMutableBufferPointer { w in
             self.state.withUnsafeMutableBufferPointer { state in

@@ -7,13 +7,13 @@ package struct HostAndPort: Hashable, Sendable {
     package let host: String
     package let port: UInt16
 
-    /// Nothing when the text has no host, no port, a port of zero, or a blank in it.
+    /// Fails if the text lacks a host or a port, has port zero, or contains a space.
     package init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":") else {
             return nil
         }
         let digits = text[text.index(after: colon)...]
-        // A number may have a sign; a port has none.
+        // The integer parser would accept a sign, which a port must not have.
         guard digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let port = UInt16(digits), port > 0 else {
             return nil
         }
@@ -26,7 +26,7 @@ package struct HostAndPort: Hashable, Sendable {
         self.init(host: String(host), port: port)
     }
 
-    /// Nothing when the host is none, as it would be with a blank in it.
+    /// Fails if the host is empty or invalid.
     package init?(host: String, port: UInt16) {
         guard !host.isEmpty, Self.isHost(host) else {
             return nil
@@ -35,7 +35,7 @@ package struct HostAndPort: Hashable, Sendable {
         self.port = port
     }
 
-    /// What could mean something else in a URL or to a resolver is in no host.
+    /// Whether the text is free of characters that a URL or a resolver would interpret.
     private static func isHost(_ text: String) -> Bool {
         text.utf8.allSatisfy { byte in
             switch byte {

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A moment, in milliseconds.
+/// A point in time, in milliseconds.
 ///
-/// In a live run the count starts at 1970 UTC and comes from the executor; in a rehearsal it starts at the beginning of the
-/// rehearsal. The core never asks for it: moments arrive inside events.
+/// In a live run it is Unix time, supplied by the executor. In a simulation it counts from the simulation's start. The
+/// core never reads a clock, and gets all times from events.
 ///
-/// It is public, like ``Milliseconds`` and ``Soonest``, so that other modules compare two numbers without a call.
+/// It is public, like ``Milliseconds`` and ``Soonest``, so that other modules can inline its comparisons.
 public struct Instant: Hashable, Comparable, Sendable {
     public let milliseconds: Int64
 
@@ -18,13 +18,15 @@ public struct Instant: Hashable, Comparable, Sendable {
         left.milliseconds < right.milliseconds
     }
 
-    /// The moment `span` later; saturates instead of overflowing, so that "for ever" stays for ever.
+    /// Adds a duration, saturating instead of overflowing so that "forever" is preserved.
     public static func + (moment: Instant, span: Milliseconds) -> Instant {
         let (sum, overflow) = moment.milliseconds.addingReportingOverflow(span.count)
         return Instant(milliseconds: overflow ? .max : sum)
     }
 
-    /// How long after `earlier` this is; never negative, because clocks step back and ages do not.
+    /// Returns the time since `earlier`.
+    ///
+    /// It is never negative, even if the clock was set back.
     public func elapsed(since earlier: Instant) -> Milliseconds {
         Milliseconds(Swift.max(0, self.milliseconds &- earlier.milliseconds))
     }
@@ -41,7 +43,7 @@ extension Instant: Codable {
     }
 }
 
-/// A length of time in whole milliseconds, the finest grain a runbook can ask for.
+/// A duration in whole milliseconds, which is the finest unit in runbooks.
 public struct Milliseconds: Hashable, Comparable, Sendable {
     public let count: Int64
 
@@ -63,13 +65,13 @@ public struct Milliseconds: Hashable, Comparable, Sendable {
         left.count < right.count
     }
 
-    /// The sum, saturating at the largest length there is.
+    /// Adds two durations, saturating at the maximum.
     public static func + (left: Milliseconds, right: Milliseconds) -> Milliseconds {
         let (sum, overflow) = left.count.addingReportingOverflow(right.count)
         return Milliseconds(overflow ? .max : sum)
     }
 
-    /// The product, saturating at the largest length there is.
+    /// Multiplies a duration, saturating at the maximum.
     package static func * (left: Milliseconds, factor: Int) -> Milliseconds {
         let (product, overflow) = left.count.multipliedReportingOverflow(by: Int64(factor))
         return Milliseconds(overflow ? .max : product)
@@ -101,7 +103,7 @@ extension Milliseconds: CustomStringConvertible {
         ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000),
     ]
 
-    /// The length as a runbook would write it: `1m30s`, `250ms`, `0s`.
+    /// The duration in runbook syntax, such as `1m30s`, `250ms` or `0s`.
     public var description: String {
         guard self.count != 0 else {
             return "0s"
@@ -115,7 +117,7 @@ extension Milliseconds: CustomStringConvertible {
         return rest > 0 ? text + "\(rest)ms" : text
     }
 
-    /// The length for a reader in a hurry: one decimal below ten seconds, whole units above.
+    /// A rounded form, with one decimal below ten seconds and whole units above.
     package var rounded: String {
         switch self.count {
         case ..<1_000: return "\(self.count)ms"
@@ -176,10 +178,10 @@ extension Milliseconds: CustomStringConvertible {
         return (digits, (0..<places).reduce(1) { scale, _ in scale * 10 })
     }
 
-    /// A hundred years: sums and small multiples of what people write cannot overflow.
+    /// The maximum duration in a runbook, a hundred years, so that sums and small multiples cannot overflow.
     package static let longestWritten = Milliseconds(36_500 * 86_400_000)
 
-    /// The unit that is written at a place, and where it ends.
+    /// Reads the unit at an index, and returns it with its end index.
     private static func unit(
         in bytes: String.UTF8View,
         at start: String.UTF8View.Index
@@ -197,7 +199,7 @@ extension Milliseconds: CustomStringConvertible {
         case (UInt8(ascii: "m"), false): return (60_000, next)
         case (UInt8(ascii: "s"), false): return (1_000, next)
         case (UInt8(ascii: "m"), true) where second == UInt8(ascii: "s"):
-            // Were it the first two letters of a longer word, digits would be missing behind it.
+            // If these letters began a longer word, the next number would be missing and parsing would fail.
             return (1, bytes.index(after: next))
         default: return nil
         }

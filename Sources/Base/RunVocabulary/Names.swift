@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A name that is a type of its own, so that two of them cannot be swapped by accident.
+/// A strongly typed name, so that different kinds of name cannot be confused.
 package protocol Name: Hashable, Comparable, Sendable, Codable, CustomStringConvertible, ExpressibleByStringLiteral {
     var text: String { get }
     init(_ text: String)
@@ -48,10 +48,10 @@ package struct StepName: Name {
     }
 }
 
-/// A step as it happens in a run: with the iteration of each loop around it and, from the second time on, the visit.
+/// Identifies one visit of a step, including the iterations of enclosing loops and any repeat number.
 ///
-/// `start_members[2]/start_member` is the step `start_member` for the third element of `start_members`;
-/// `look#2` is the second visit of `look`.
+/// `start_members[2]/start_member` is the step `start_member` for the third element of `start_members`, and `check#2`
+/// is the second visit of `check`.
 package struct StepKey: Name {
     package let text: String
 
@@ -70,7 +70,7 @@ package struct NodeName: Name {
 }
 
 extension Collection<NodeName> {
-    /// `zk1, zk2, zk3`, with at most twelve names and how many more there are.
+    /// A list such as `zk1, zk2, zk3`, with at most twelve names and a count of the rest.
     package var enumeration: String {
         let limit = 12
         let more = self.count > limit ? " and \(self.count - limit) more" : ""
@@ -78,7 +78,7 @@ extension Collection<NodeName> {
     }
 }
 
-/// A person of the configuration.
+/// A person named in the configuration.
 package struct PersonName: Name {
     package let text: String
 
@@ -87,10 +87,10 @@ package struct PersonName: Name {
     }
 }
 
-/// One sending of one command to one target.
+/// Identifies one attempt of one command on one target.
 ///
-/// It is made of the run, the step, the target and the attempt, so that replay gives the same one, and it names the receipt on
-/// the target.
+/// It is derived from the run, step, target and attempt, so replay reproduces it. It also names the receipt on the
+/// target.
 package struct EffectID: Name {
     package let text: String
 
@@ -99,7 +99,7 @@ package struct EffectID: Name {
     }
 }
 
-/// One question put to the world that changes nothing there: a probe, or a look at facts.
+/// Identifies one read-only request, which is a probe or an observation.
 package struct RequestID: Hashable, Comparable, Sendable, Codable {
     package let number: Int
 

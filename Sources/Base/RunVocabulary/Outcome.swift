@@ -1,24 +1,24 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How a step came out.
+/// The outcome of a step.
 ///
-/// Raw values are what runbooks, the journal and expressions say; they are never changed.
+/// The raw values appear in runbooks, journals and expressions, and never change.
 package enum Outcome: String, Hashable, Sendable, Codable, CaseIterable {
     case succeeded = "succeeded"
-    /// It was tried and could not be done.
+    /// The step was attempted and failed.
     case failed = "failed"
     case timedOut = "timed_out"
-    /// It was decided not to do it.
+    /// The step was not attempted, because a check refused it.
     case refused = "refused"
     /// Its `when` did not hold.
     case skipped = "skipped"
-    /// It may or may not have happened.
+    /// The action may or may not have happened.
     case inDoubt = "in_doubt"
     case cancelled = "cancelled"
 }
 
-/// How a run came out.
+/// The outcome of a run.
 package enum RunOutcome: String, Hashable, Sendable, Codable, CaseIterable {
     case succeeded = "succeeded"
     case notNeeded = "not_needed"
@@ -27,7 +27,7 @@ package enum RunOutcome: String, Hashable, Sendable, Codable, CaseIterable {
     case cancelled = "cancelled"
 }
 
-/// What a command does to its targets, as the guard rails, the verifier and the simulated world understand it.
+/// A command's effect on its targets, as the guard rails, the verifier and the simulator model it.
 package enum EffectClass: String, Hashable, Sendable, Codable, CaseIterable {
     case reads = "reads"
     case starts = "starts"
@@ -43,7 +43,7 @@ package enum EffectClass: String, Hashable, Sendable, Codable, CaseIterable {
         self != .reads
     }
 
-    /// Whether its targets serve nobody meanwhile, or not any more.
+    /// Whether it takes its targets out of service, temporarily or permanently.
     package var takesDown: Bool {
         switch self {
         case .stops, .restarts, .wipes, .fences: true
@@ -51,7 +51,7 @@ package enum EffectClass: String, Hashable, Sendable, Codable, CaseIterable {
         }
     }
 
-    /// Whether data can be lost by it, so that a person must have agreed.
+    /// Whether it can lose data, so that it needs approval.
     package var endangersData: Bool {
         switch self {
         case .wipes, .movesData, .promotes: true
@@ -70,7 +70,7 @@ package enum RepeatPolicy: String, Hashable, Sendable, Codable, CaseIterable {
     case never = "never"
 }
 
-/// How much a runbook's failure matters, and how loudly a notice speaks.
+/// The severity of a runbook's failure or of a notification.
 package enum Severity: String, Hashable, Sendable, Codable, CaseIterable {
     case info = "info"
     case warning = "warning"

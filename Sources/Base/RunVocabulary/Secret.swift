@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that may be used but never shown.
+/// A value that can be used but never displayed.
 ///
-/// However it is printed, interpolated, dumped or mirrored, only `<secret>` appears. It has no `Codable`, so that it
-/// cannot reach a journal or a reply by being a field of something that does. ``reveal()`` is the one way out, which
-/// makes every use easy to find in a review.
+/// Printing, interpolating, dumping or mirroring it yields only `<secret>`. It is not `Codable`, so it cannot reach a
+/// journal or a reply as a field of another type. ``reveal()`` is the only accessor, which makes every use easy to find
+/// in a review.
 package struct Secret<Value: Sendable>: Sendable {
     private let value: Value
 
@@ -13,7 +13,9 @@ package struct Secret<Value: Sendable>: Sendable {
         self.value = value
     }
 
-    /// Hands out the value, for the call that needs it and for nothing that is kept or shown.
+    /// Returns the value.
+    ///
+    /// Use it only for the call that needs it, and never store or display it.
     package func reveal() -> Value {
         self.value
     }

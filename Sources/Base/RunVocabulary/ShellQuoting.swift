@@ -1,11 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Writes words so that a POSIX shell reads back exactly the same bytes.
+/// Quotes words so that a POSIX shell reads back exactly the same bytes.
 ///
-/// Inside single quotes a POSIX shell gives no byte a meaning but the quote itself, so that is the only
-/// form used. A byte of value zero cannot be part of any program's argument; whoever sends the command
-/// refuses it, because no quoting can carry it.
+/// Only single quotes are used, because no other byte is special inside them. No quoting can carry a zero byte, so the
+/// sender of a command must reject it.
 package enum ShellWords {
     /// The word as one shell word: bare if that is certain to be harmless, single-quoted otherwise.
     package static func quote(_ word: String) -> String {
@@ -46,7 +45,7 @@ package enum ShellWords {
 
     private static func isHarmless(_ word: [UInt8]) -> Bool {
         guard !word.isEmpty else { return false }
-        // No `=` (an assignment), no `~` (a home folder), nothing that any shell expands.
+        // Exclude `=` (assignment), `~` (home directory) and anything that a shell expands.
         let isPlain = word.allSatisfy { byte in
             switch byte {
             case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
@@ -59,7 +58,7 @@ package enum ShellWords {
                 false
             }
         }
-        // A bare `%` or `-` at the front is only safe as an argument; a job or an option is not ours to guess.
+        // A leading `%` or `-` is safe only in an argument, because it could name a job or an option.
         return isPlain && word[0] != UInt8(ascii: "%") && !Self.reserved.contains(String(decoding: word, as: UTF8.self))
     }
 }

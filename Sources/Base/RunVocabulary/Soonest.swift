@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The first of some moments, of which each may be none.
+/// Tracks the earliest of several optional instants.
 public struct Soonest: Hashable, Sendable {
     public var moment: Instant?
 

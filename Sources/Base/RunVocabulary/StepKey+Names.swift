@@ -2,12 +2,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension StepKey {
-    /// Every part of it, without iterations and visits: `start[2]/begin#2` is `start`, `begin`.
+    /// The step names without iterations and visits.
+    ///
+    /// For `start[2]/begin#2` they are `start` and `begin`.
     package var names: [StepName] {
         self.text.utf8.split(separator: UInt8(ascii: "/")).map { Self.name($0) }
     }
 
-    /// What the step is called in its own runbook; the verifier asks for it at every step of the machine.
+    /// The step's name in its own runbook.
+    ///
+    /// The verifier reads it on every machine step.
     package var stepName: StepName {
         let text = self.text.utf8
         let marks = text.withContiguousStorageIfAvailable { bytes in

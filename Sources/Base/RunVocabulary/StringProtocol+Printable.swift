@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension StringProtocol {
-    /// What somebody else wrote must not be able to move the cursor, recolour a terminal, turn a line around or begin one of its own.
+    /// The text without control characters, so that untrusted text cannot move the cursor, change colours, reverse a
+    /// line or start a new one.
     package var printable: String {
         guard self.utf8.contains(where: { !(0x20..<0x7F).contains($0) }) else {
             return String(self)
@@ -14,7 +15,7 @@ extension StringProtocol {
         return String(String.UnicodeScalarView(scalars))
     }
 
-    /// The same of each line.
+    /// The text with ``printable`` applied to each line.
     package var printableLines: String {
         self.split(separator: "\n", omittingEmptySubsequences: false).map(\.printable).joined(separator: "\n")
     }

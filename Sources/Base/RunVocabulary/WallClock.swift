@@ -4,6 +4,6 @@
 /// The wall clock of the engine.
 package protocol WallClock: Sendable {
     var now: Instant { get }
-    /// Returns at the moment, or earlier by cancellation.
+    /// Sleeps until `moment`, or until the task is cancelled.
     func sleep(until moment: Instant) async
 }

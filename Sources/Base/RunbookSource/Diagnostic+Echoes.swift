@@ -2,12 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Sequence<Diagnostic> {
-    /// One message for one mistake: what is said again in the same words, or only follows, becomes a note of the first.
+    /// Merges repeated and follow-up diagnostics into notes of the first, so that one mistake gives one message.
     ///
-    /// A step that was renamed at its definition is unknown in ten other places. All of them are named, and the message is one.
+    /// For example, a renamed step that is unknown in ten places yields one message that lists all ten.
     package func withoutEchoes() -> [Diagnostic] {
         let all = Array(self)
-        // What the rules advise has no echoes.
+        // Lint warnings are never merged.
         guard all.indices.contains(where: { all[$0].code.number < 400 }) else {
             return all
         }
@@ -25,25 +25,25 @@ extension Sequence<Diagnostic> {
                 consequences.append(diagnostic)
                 continue
             }
-            // What could not be read has no shape either.
+            // A value with a syntax error needs no shape error.
             if diagnostic.code.number == 101,
                 syntax.contains(where: { diagnostic.span.contains($0.span) || diagnostic.span.begins(behind: $0.span) })
             {
                 continue
             }
-            // What a merge would have brought is not missing.
+            // A key that a failed YAML merge would have supplied is not missing.
             if [103, 112].contains(diagnostic.code.number),
                 syntax.contains(where: { $0.code.number == 16 && diagnostic.span.contains($0.span) })
             {
                 continue
             }
-            // 'steps.look-first' reads as a difference.
+            // 'steps.check-first' parses as a subtraction.
             if diagnostic.code.number == 303, let last, lost.explains(last), last.missesStep,
                 diagnostic.span.start.offset == last.span.end.offset + 1
             {
                 continue
             }
-            // Two steps run into one another have two titles, too.
+            // Two steps that run together also have duplicate titles.
             if diagnostic.code.number == 13, crowded.contains(where: { diagnostic.isCrowded(by: $0) }) {
                 continue
             }
@@ -64,7 +64,7 @@ extension Sequence<Diagnostic> {
     }
 }
 
-/// Names that were written where they are given, but cannot be used: what refers to them finds nothing, and that is no second mistake.
+/// Tracks names whose definitions are invalid, so that references to them are not reported as further mistakes.
 private struct UnusableNames {
     private let areStepsLost: Bool
     private let areVariablesLost: Bool
@@ -73,7 +73,7 @@ private struct UnusableNames {
         func count(_ isAbout: (Diagnostic) -> Bool) -> Int { all.count(where: isAbout) }
         let steps = count { $0.hasNamelessStep }
         let variables = count { $0.hasNamelessVariable }
-        // More unknown names than lost ones, and some of them are mistakes of their own.
+        // If more names are unknown than were lost, some of them are separate mistakes.
         self.areStepsLost = steps > 0 && Set(all.filter(\.missesStep).compactMap(DuplicateKey.init)).count <= steps
         self.areVariablesLost =
             variables > 0 && Set(all.filter(\.missesVariable).compactMap(DuplicateKey.init)).count <= variables
@@ -83,7 +83,7 @@ private struct UnusableNames {
         self.areStepsLost && diagnostic.missesStep || self.areVariablesLost && diagnostic.missesVariable
     }
 
-    /// Names what finds nothing beside the first mistake that may be why.
+    /// Attaches the unresolved references as notes to the first error that may have caused them.
     func noting(_ consequences: [Diagnostic], in diagnostics: [Diagnostic]) -> [Diagnostic] {
         var noted = diagnostics
         for consequence in consequences {
@@ -99,7 +99,7 @@ private struct UnusableNames {
 }
 
 extension SourceSpan {
-    /// Whether it stands right behind the other: a text that could not be read leaves nothing there.
+    /// Whether it starts right after `other`, where an unparsable text leaves an empty value.
     fileprivate func begins(behind other: SourceSpan) -> Bool {
         self.isInFile(of: other) && self.start.offset == other.end.offset
     }
@@ -115,7 +115,7 @@ extension Diagnostic {
         }
     }
 
-    /// Whether the line that begins a step or a parameter is missing, so that it has become a part of the one above.
+    /// Whether the first line of a step or parameter is missing, so that it merged with the one above.
     private var runsTwoTogether: Bool { self.code.number == 13 || self.code.number == 113 }
 
     fileprivate var hasNamelessVariable: Bool {
@@ -135,14 +135,14 @@ extension Diagnostic {
         self.code.number == 303 || self.code.number == 304 && self.message.hasPrefix("'parameters' has no field ")
     }
 
-    /// Whether it says of the next line what was said of the one above: that its key is there already.
+    /// Whether it reports a duplicate key on the line after one that `other` reports.
     fileprivate func goesOn(from other: Diagnostic?) -> Bool {
         guard let other, self.code.number == 13, other.code.number == 13 else { return false }
         return self.span.isInFile(of: other.span) && self.span.start.line <= other.span.end.line + 1
     }
 }
 
-/// What makes two messages one: the same thing is unknown.
+/// The identity of an unknown name, by which diagnostics are merged.
 private struct DuplicateKey: Hashable {
     private let what: String
 
@@ -168,7 +168,7 @@ private struct DuplicateKey: Hashable {
 }
 
 extension Diagnostic {
-    /// Whether a key that is given twice lies around the second verb of a step, in the same column.
+    /// Whether a duplicate key surrounds a step's second verb, in the same column.
     fileprivate func isCrowded(by other: Diagnostic) -> Bool {
         guard let own = self.notes.first?.span, let others = other.notes.first?.span, self.span.isInFile(of: other.span)
         else {

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Diagnostic {
-    /// A word where only certain words mean something.
+    /// Reports a value that is not one of the allowed ones.
     package static func unknownWord(_ word: String, for key: String, at span: SourceSpan, known: [String]) -> Self {
         Self(
             code: Code(104),

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something the author of a runbook should know.
+/// An error or warning for the author of a runbook.
 ///
-/// Checks append diagnostics and carry on; they do not throw. A runbook with three mistakes gets three
-/// diagnostics, in source order.
+/// Checks collect diagnostics and continue instead of throwing. A runbook with three mistakes gets three diagnostics,
+/// in source order.
 package struct Diagnostic: Hashable, Sendable {
     package enum Severity: String, Hashable, Sendable, Codable {
         case error
@@ -37,7 +37,7 @@ package struct Diagnostic: Hashable, Sendable {
         }
     }
 
-    /// What the diagnostic needs said about another place, or about none.
+    /// Additional information, optionally about another position.
     package struct Note: Hashable, Sendable {
         package var message: String
         package var span: SourceSpan?
@@ -48,9 +48,9 @@ package struct Diagnostic: Hashable, Sendable {
         }
     }
 
-    /// A word that is nearly another one.
+    /// A misspelled word and its correction.
     ///
-    /// It is there when what stands at ``Diagnostic/span`` is the word that is written, so that the one that is meant can be put in its place.
+    /// It is set only if the text at ``Diagnostic/span`` is exactly the misspelled word, so that it can be replaced.
     package struct Typo: Hashable, Sendable {
         package let written: String
         package let meant: String
@@ -60,21 +60,23 @@ package struct Diagnostic: Hashable, Sendable {
             self.meant = meant
         }
 
-        /// Ready to be the help of a diagnostic.
+        /// The help text that suggests the correction.
         package var help: String { "did you mean '\(self.meant)'?" }
     }
 
     package var code: Code
     package var severity: Severity
     package var message: String
-    /// Where it is; ``SourceSpan/wholeFile(_:)`` when no line is to blame.
+    /// The position, or ``SourceSpan/wholeFile(_:)`` if no single line is at fault.
     package var span: SourceSpan
     package var notes: [Note]
-    /// Something the author can do.
+    /// A suggested fix.
     package var help: String?
     package var slip: Typo?
 
-    /// With a slip, the help is to write the word that was meant.
+    /// Creates a diagnostic.
+    ///
+    /// If `slip` is given, the help suggests the correct word.
     package init(
         code: Code,
         severity: Severity,
@@ -95,7 +97,7 @@ package struct Diagnostic: Hashable, Sendable {
 }
 
 extension [Diagnostic] {
-    /// The same as of any sequence, for which other modules pay dearly.
+    /// A specialization of the `Sequence` version, which is slow when called from other modules.
     package var hasErrors: Bool {
         self.indices.contains { self[$0].severity == .error }
     }
@@ -104,10 +106,10 @@ extension [Diagnostic] {
 extension Sequence<Diagnostic> {
     package var hasErrors: Bool { self.contains { $0.severity == .error } }
 
-    /// The order in which an author reads them: by file, then by place, then by number.
+    /// Sorts by file, then by position, then by code.
     package func inSourceOrder() -> [Diagnostic] {
         let all = Array(self)
-        // Diagnostics are large, so their numbers are sorted.
+        // Sort the indices, because diagnostics are large.
         let order = all.indices.sorted { left, right in
             let (a, b) = (all[left].span, all[right].span)
             if !a.isInFile(of: b) { return a.path < b.path }

@@ -17,12 +17,12 @@ package enum DiagnosticRegistry {
         return severities
     }()
 
-    /// How bad it is at least what a code stands for; nothing for a number that is no code.
+    /// Returns a code's lowest severity, or `nil` for an unknown code.
     package static func severity(of code: Diagnostic.Code) -> Diagnostic.Severity? {
         self.severities[code.number]
     }
 
-    /// In the order of their numbers.
+    /// Returns the codes of a severity, in numeric order.
     package static func codes(_ severity: Diagnostic.Severity) -> [Diagnostic.Code] {
         self.severities.filter { $0.value == severity }.keys.sorted().map(Diagnostic.Code.init)
     }

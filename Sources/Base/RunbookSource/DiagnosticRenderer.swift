@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Writes diagnostics the way a compiler does, with the source line and a caret below it.
+/// Renders diagnostics like a compiler, with the source line and a caret below it.
 ///
 /// ```
 /// drain.yaml:3:9: error[RB0207]: step 'drain' is defined twice
@@ -13,18 +13,20 @@
 /// help: rename one of them; 'next' and 'undo' refer to steps by id
 /// ```
 ///
-/// What comes from the file or names it is shown, never obeyed: control characters and characters that
-/// turn the direction of writing are replaced.
+/// Control characters and bidirectional overrides in a file's text or name are replaced, so that they cannot affect the
+/// terminal.
 package struct DiagnosticRenderer: Sendable {
     private let files: [SourcePath: SourceFile]
     private let usesColour: Bool
     private let width: Int?
 
+    /// Creates a renderer.
+    ///
     /// - Parameters:
-    ///   - files: Where source lines come from; a span into any other file is shown without its line.
-    ///   - usesColour: Adds ANSI colours. They repeat what the words say, and never say it alone.
-    ///   - width: The cells of a terminal, within which long messages are broken at blanks. What is piped is not broken: programs read
-    ///     one message from one line.
+    ///   - files: The files that supply source lines. A span in any other file is shown without its line.
+    ///   - usesColour: Whether to add ANSI colours. Colour is never the only indicator of meaning.
+    ///   - width: The terminal width at which long messages are wrapped. Piped output is not wrapped, because programs
+    ///     expect one message per line.
     package init(files: [SourceFile], usesColour: Bool = false, width: Int? = nil) {
         self.width = width
         self.files = Dictionary(files.map { ($0.pathNumber, $0) }, uniquingKeysWith: { first, _ in first })
@@ -38,14 +40,14 @@ package struct DiagnosticRenderer: Sendable {
         return text.string
     }
 
-    /// All of them in the given order, a newline after each.
+    /// Renders the diagnostics in the given order, each followed by a newline.
     package func render(_ diagnostics: some Sequence<Diagnostic>) -> String {
         var text = ""
         self.render(Array(diagnostics)) { text += $0 }
         return text
     }
 
-    /// The same, handed over in pieces as they are ready.
+    /// Renders the diagnostics in chunks, passing each to `take` when it is ready.
     package func render(_ diagnostics: [Diagnostic], to take: (String) -> Void) {
         var text = TextBuffer()
         for index in diagnostics.indices {
@@ -94,14 +96,14 @@ package struct DiagnosticRenderer: Sendable {
         }
     }
 
-    /// The cells of a place with the colon and the blank behind it.
+    /// Returns the width of a position prefix, including its colon and space.
     private func cells(of span: SourceSpan) -> Int {
         guard self.width != nil else { return 0 }
         let place = span.description
         return place.isEmpty ? 0 : terminalWidth(of: visible(place)) + 2
     }
 
-    /// A text that begins behind so many cells, with a line break wherever the next word would not fit.
+    /// Word-wraps a text that starts at column `cells`.
     private func broken(_ text: String, behind cells: Int) -> String {
         guard let width = self.width, cells + text.utf8.count > width, !text.contains("\n") else { return text }
         var lines = ""
@@ -121,7 +123,7 @@ package struct DiagnosticRenderer: Sendable {
         return lines
     }
 
-    /// The place as ``SourceSpan`` describes it, with a colon and a blank behind it.
+    /// Writes a position in the format of ``SourceSpan``, followed by a colon and a space.
     private func writePlace(_ span: SourceSpan, to text: inout TextBuffer) {
         let path = span.path
         guard !path.isEmpty || !span.isWholeFile else { return }

@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds the name that the author probably meant.
+/// Suggests corrections for misspelled names.
 package enum DidYouMean {
-    /// Names longer than this are not compared: nobody mistypes a paragraph.
+    /// Longer names are not compared, because they are unlikely to be typos.
     private static let lengthLimit = 64
-    /// How many names are looked at; a runbook of ten thousand steps must not make each typo slow.
+    /// The maximum number of candidates, so that a typo is not slow in a runbook with ten thousand steps.
     private static let candidateLimit = 20_000
 
-    /// What other tools and people say for words of ours; no slip of the pen leads from one to the other.
+    /// Maps the terms of other tools to ours, where edit distance would not find them.
     ///
-    /// The first that can be meant is.
+    /// The first applicable one is suggested.
     private static let synonyms: [String: [String]] = [
         "params": ["parameters", "with"], "inputs": ["parameters"],
         "action": ["do"], "approvers": ["from"], "assert": ["require"], "body": ["message"],
@@ -28,16 +28,16 @@ package enum DidYouMean {
         "text": ["message"], "then": ["next"], "to": ["channels"],
     ]
 
-    /// Whether other tools have this word for one of ours.
+    /// Whether this is another tool's term for one of ours.
     package static func isSynonym(_ name: String) -> Bool {
         self.synonyms[name.lowercased()] != nil
     }
 
-    /// The nearest candidate, or nil when none is near.
+    /// Returns the nearest candidate, or `nil` if none is near.
     ///
-    /// Near means one slip for a short name and one per three characters for a longer one, a slip being a
-    /// character too many, too few, exchanged, or two swapped; case and `-` for `_` count as nothing.
-    /// Among equally near names the alphabetically first is taken, so the order of candidates does not show.
+    /// A short name may have one edit, and a longer one may have one per three characters. An edit is an insertion,
+    /// deletion, substitution or transposition. Case and `-` versus `_` are ignored. Ties go to the alphabetically
+    /// first name, so the order of the candidates does not matter.
     package static func suggestion(for name: String, among candidates: some Sequence<String>) -> String? {
         if let meant = self.synonyms[name.lowercased()]?.first(where: { candidates.contains($0) }) { return meant }
         var comparison = TypoDistance(from: name)
@@ -46,7 +46,7 @@ package enum DidYouMean {
         var limit = max(1, length / 3)
         var best: String?
         for candidate in Array(candidates).prefix(self.candidateLimit) where candidate != name {
-            // A name that comes later in the alphabet must be nearer than the best one.
+            // A name that sorts later must be strictly nearer than the best so far.
             let isLater = best.map { $0 <= candidate } ?? false
             guard let slips = comparison.slips(to: candidate, limit: isLater ? limit - 1 : limit),
                 // Two names of one or two characters are always near; they must share at least one.
@@ -58,46 +58,46 @@ package enum DidYouMean {
         return best
     }
 
-    /// `did you mean 'NAME'?`, ready to be the help of a diagnostic, or nil.
+    /// Returns the help text `did you mean 'NAME'?`, or `nil`.
     package static func help(for name: String, among candidates: some Sequence<String>) -> String? {
         self.slip(for: name, among: candidates)?.help
     }
 
-    /// The slip of the pen that a name probably is, or nil.
+    /// Returns the likely correction of a name, or `nil`.
     package static func slip(for name: String, among candidates: some Sequence<String>) -> Diagnostic.Typo? {
         self.suggestion(for: name, among: candidates).map { Diagnostic.Typo(written: name, meant: $0) }
     }
 }
 
-/// Counts the slips between one name and many others (optimal string alignment).
+/// Computes the edit distance (optimal string alignment) from one name to many others.
 ///
-/// A runbook with a thousand unknown names compares each with a thousand known ones, so that the buffers are kept from name to name and most
-/// names are told apart by their length and letters alone.
+/// A thousand unknown names may each be compared with a thousand known ones, so the buffers are reused, and most
+/// candidates are rejected by their length and letters alone.
 private struct TypoDistance {
     private let wanted: [UInt32]
     private let wantedLetters: UInt64
     private var other: [UInt32] = []
-    /// The last three rows of the table of distances between the beginnings of both names.
+    /// The last three rows of the distance matrix.
     private var rows: (beforePrevious: [Int], previous: [Int], current: [Int])
 
     init(from name: String) {
         var wanted: [UInt32] = []
         self.wantedLetters = Self.fold(name, into: &wanted)
         self.wanted = wanted
-        // What is compared is at most as many characters longer as there may be slips.
+        // A candidate is longer by at most the allowed number of edits.
         let row = Array(repeating: 0, count: 2 * wanted.count + 2)
         self.rows = (row, row, row)
     }
 
-    /// How many characters the name has.
+    /// The length of the name.
     var wantedCount: Int { self.wanted.count }
-    /// How many characters the name has that was compared last.
+    /// The length of the last candidate.
     var otherCount: Int { self.other.count }
 
-    /// The number of slips, or nil when it exceeds the limit.
+    /// Returns the edit distance, or `nil` if it exceeds `limit`.
     mutating func slips(to name: String, limit: Int) -> Int? {
         let letters = Self.fold(name, into: &self.other)
-        // One slip changes the length by one at most, and takes away or brings in one letter at most.
+        // One edit changes the length by at most one, and adds or removes at most one letter.
         guard abs(self.other.count - self.wanted.count) <= limit,
             (letters & ~self.wantedLetters).nonzeroBitCount <= limit,
             (self.wantedLetters & ~letters).nonzeroBitCount <= limit
@@ -105,7 +105,7 @@ private struct TypoDistance {
         return self.alignment(limit: limit)
     }
 
-    /// Fills the table of distances between the beginnings of both names, near its diagonal only: what is further away exceeds the limit.
+    /// Fills the distance matrix near its diagonal, because all other cells exceed the limit.
     private mutating func alignment(limit: Int) -> Int? {
         let columns = self.other.count
         let tooFar = limit + 1
@@ -133,7 +133,7 @@ private struct TypoDistance {
         return self.rows.previous[columns] <= limit ? self.rows.previous[columns] : nil
     }
 
-    /// Writes the characters of a name without the differences that count as nothing, and returns the set of them: a bit for each, some sharing one.
+    /// Writes a name's normalized characters, and returns a lossy bit set of them.
     private static func fold(_ name: String, into folded: inout [UInt32]) -> UInt64 {
         folded.removeAll(keepingCapacity: true)
         var letters: UInt64 = 0

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A large value that is seldom given: where it is not, it takes the room of a pointer.
+/// Boxes a large, rarely present value, so that it takes only a pointer when it is absent.
 ///
-/// It is public for the reason that ``Spanned`` is.
+/// It is public for the same reason as ``Spanned``.
 @propertyWrapper
 public enum OutOfLine<Value: Sendable>: Sendable {
     case absent

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The line of a span as a terminal shows it, and where the carets go below it.
+/// A span's source line as a terminal shows it, with the position of the carets below it.
 ///
-/// Everything is measured in terminal cells, so carets stand under Chinese text and behind tabs too. A
-/// line that is too long is cut around the caret, and only the part near the caret is ever looked at.
+/// Widths are in terminal cells, so carets align under wide characters and after tabs. A long line is cut around the
+/// caret, and only that part is examined.
 struct SourceExcerpt {
     private(set) var text = ""
     /// Cells before the first caret.
@@ -13,9 +13,9 @@ struct SourceExcerpt {
 
     /// The longest source line that is shown whole, in terminal cells.
     static let widthLimit = 100
-    /// Where the caret stands in a line that has been cut.
+    /// The caret's column in a line that has been cut.
     private static let cellsBeforeCaret = 40
-    /// How far around the caret the line is read; even clusters of combining characters fit.
+    /// The number of bytes to read around the caret, enough even for clusters of combining characters.
     private static let byteReach = 2_000
     private static let ellipsis = "…"
 
@@ -31,7 +31,7 @@ struct SourceExcerpt {
         // A span of several lines is underlined to the end of its first one.
         let end = max(start, min(span.end.offset, line.upperBound))
         if line.count <= Self.widthLimit, file.isPrintable(line) {
-            // Nearly every line: one cell for each byte.
+            // Fast path for nearly every line, where each byte takes one cell.
             self.text = file.trimmedText(of: line)
             self.caretColumn = start - line.lowerBound
             self.caretWidth = max(1, end - start)
@@ -95,12 +95,12 @@ struct SourceExcerpt {
 }
 
 extension SourceFile {
-    /// Whether there is nothing but blanks and visible ASCII characters.
+    /// Whether the range contains only spaces and visible ASCII characters.
     fileprivate func isPrintable(_ range: Range<Int>) -> Bool {
         self.utf8.withUnsafeBytes { isVisible(UnsafeRawBufferPointer(rebasing: $0[range])) }
     }
 
-    /// Without the blanks at the end.
+    /// Returns the text without trailing spaces.
     fileprivate func trimmedText(of range: Range<Int>) -> String {
         var end = range.upperBound
         while end > range.lowerBound, self.utf8[end - 1] == 0x20 { end -= 1 }

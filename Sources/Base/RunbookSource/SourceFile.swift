@@ -1,23 +1,27 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A text with a name, and the table that turns byte offsets into lines and columns.
+/// A named text with a table that maps byte offsets to lines and columns.
 ///
-/// Lines end with LF, CR LF or a lone CR, as YAML says. A byte order mark at the start belongs to no
-/// column. The table is built once; every question afterwards costs the same in a short file and in a
-/// file that is one line of a megabyte, so hostile input cannot make positions slow.
+/// As in YAML, lines end with LF, CR LF or a lone CR. A leading byte order mark takes no column. The table is built
+/// once, and lookups are equally fast in a short file and in a one-megabyte line, so hostile input cannot make them
+/// slow.
 package final class SourceFile: Sendable {
-    /// How the author would name the file: the path they gave, not an absolute one.
+    /// The path as the user gave it, which need not be absolute.
     package let path: String
-    /// The same as a number, for spans.
+    /// The interned path, for spans.
     package let pathNumber: SourcePath
     package let text: String
     /// The bytes of `text`; every offset in a span is an index into them.
     package let utf8: [UInt8]
 
-    /// The offset at which each line starts; the first line starts behind a byte order mark.
+    /// The offset at which each line starts.
+    ///
+    /// The first line starts after any byte order mark.
     private let lineStarts: [UInt32]
-    /// How many scalars start before each multiple of ``stride`` bytes; empty where all are one byte long.
+    /// The number of scalars before each multiple of ``stride`` bytes.
+    ///
+    /// Empty for an ASCII file.
     private let scalarCounts: [UInt32]
 
     private static let stride = 256
@@ -32,7 +36,7 @@ package final class SourceFile: Sendable {
         (self.lineStarts, self.scalarCounts, self.isPlain) = Self.scan(self.utf8)
     }
 
-    /// Nothing when the bytes are no UTF-8.
+    /// Fails if the bytes are not valid UTF-8.
     package init?(path: String, utf8: [UInt8]) {
         guard let text = String(validating: utf8, as: UTF8.self) else {
             return nil
@@ -44,10 +48,10 @@ package final class SourceFile: Sendable {
         (self.lineStarts, self.scalarCounts, self.isPlain) = Self.scan(utf8)
     }
 
-    /// Whether there are nothing but printable ASCII characters, tabs and the ends of lines.
+    /// Whether the file contains only printable ASCII characters, tabs and line endings.
     package let isPlain: Bool
 
-    /// Whether a byte order mark stands at the start.
+    /// Whether the file starts with a byte order mark.
     package var hasByteOrderMark: Bool { self.utf8.starts(with: [0xEF, 0xBB, 0xBF]) }
 
     package var isASCII: Bool { self.scalarCounts.isEmpty }
@@ -103,14 +107,14 @@ package final class SourceFile: Sendable {
 
 // MARK: Bytes
 
-/// Whether each of eight bytes is a blank or a visible ASCII character.
+/// Whether each of eight bytes is a space or a visible ASCII character.
 private func isVisible(_ bytes: UInt64) -> Bool {
     let ones: UInt64 = 0x0101_0101_0101_0101
     // The highest bit of a byte is set in a sum if the byte is 0x7F or more, and in a difference if it is less than 0x20.
     return (bytes | (bytes &+ ones) | (bytes &- ones &* 0x20)) & (ones &* 0x80) == 0
 }
 
-/// Whether there are only blanks and visible ASCII characters.
+/// Whether the bytes are all spaces or visible ASCII characters.
 func isVisible(_ bytes: UnsafeRawBufferPointer) -> Bool {
     var next = 0
     while next + 8 <= bytes.count {
@@ -121,14 +125,16 @@ func isVisible(_ bytes: UnsafeRawBufferPointer) -> Bool {
 }
 
 extension SourceFile {
-    /// Whether an ASCII character stands anywhere in the file, found out eight bytes at a time.
+    /// Whether the file contains an ASCII character.
+    ///
+    /// It checks eight bytes at a time.
     package func holds(_ character: Unicode.Scalar) -> Bool {
         let wanted = UInt8(ascii: character)
         let ones: UInt64 = 0x0101_0101_0101_0101
         return self.utf8.withUnsafeBytes { bytes in
             var next = 0
             while next + 8 <= bytes.count {
-                // A byte that is wanted becomes 0, and the first 0 alone borrows from its highest bit.
+                // A matching byte becomes 0, and the subtraction sets the high bit of the first zero byte.
                 let rest = bytes.loadUnaligned(fromByteOffset: next, as: UInt64.self) ^ (ones &* UInt64(wanted))
                 guard (rest &- ones) & ~rest & (ones &* 0x80) == 0 else { return true }
                 next += 8
@@ -159,7 +165,7 @@ extension SourceFile {
         )
     }
 
-    /// The part of a span that a range of bytes inside it names; a range that leaves the span is cut.
+    /// Returns the part of a span at a relative byte range, clamped to the span.
     package func subspan(of span: SourceSpan, utf8Range range: Range<Int>) -> SourceSpan {
         let lower = min(span.start.offset + range.lowerBound, span.end.offset)
         let upper = min(span.start.offset + range.upperBound, span.end.offset)
@@ -198,7 +204,7 @@ extension SourceFile {
         return self.utf8.count
     }
 
-    /// The column in UTF-16 code units, starting at 1: what language servers and SARIF ask for.
+    /// Returns the one-based column in UTF-16 code units, which language servers and SARIF use.
     package func utf16Column(of position: SourcePosition) -> Int {
         guard !self.isASCII, position.line > 0 else { return position.column }
         let start = self.utf8Range(ofLine: position.line).lowerBound
@@ -230,7 +236,8 @@ extension SourceFile {
         return start..<end
     }
 
-    /// The number of the first line with more bytes than this; it looks at few of them, and needs no file to be made first.
+    /// Returns the number of the first line that is longer than `limit` bytes, without building a line table or reading
+    /// every byte.
     package static func firstLine(of bytes: [UInt8], longerThan limit: Int) -> Int? {
         var start = 0
         while bytes.count - start > limit {
@@ -246,7 +253,6 @@ extension SourceFile {
         String(decoding: self.utf8[self.utf8Range(ofLine: line)], as: UTF8.self)
     }
 
-    /// The text of a span of this file.
     package func text(of span: SourceSpan) -> String {
         let range = span.utf8Range.clamped(to: 0..<self.utf8.count)
         return String(decoding: self.utf8[range], as: UTF8.self)

@@ -3,10 +3,10 @@
 
 import Synchronization
 
-/// The path of a file that positions point into, as a number.
+/// An interned file path.
 ///
-/// Equal paths have equal numbers within one process, and numbers mean nothing outside of it. A path is remembered as long as the process
-/// lives: a process reads few files, and an editor opens few.
+/// Equal paths have equal numbers within one process, and the numbers mean nothing outside it. Paths are never
+/// released, because a process reads few files.
 public struct SourcePath: Hashable, Sendable {
     private let number: UInt32
 

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A place in a file, as an editor and as a program would say it.
+/// A position in a file, as a line and column and as a byte offset.
 ///
-/// Lines and columns start at 1. A column counts Unicode scalars, as most compilers and libyaml do; an
-/// editor that counts UTF-16 asks ``SourceFile/utf16Column(of:)``. The offset counts UTF-8 bytes from the
-/// start of the file, a byte order mark included.
+/// Lines and columns start at 1. Columns count Unicode scalars, as libyaml and most compilers do. For UTF-16 columns,
+/// use ``SourceFile/utf16Column(of:)``. The offset counts UTF-8 bytes from the start of the file, including any byte
+/// order mark.
 public struct SourcePosition: Hashable, Sendable, Codable {
-    // Runbooks are a few megabytes at most, and every node of the syntax tree has four of these.
+    // 32 bits are enough, because runbooks have at most a few megabytes, and every syntax node has four of these.
     @usableFromInline var storedLine: UInt32
     @usableFromInline var storedColumn: UInt32
     @usableFromInline var storedOffset: UInt32

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The part of a file that something was read from: from `start` up to, not including, `end`.
+/// A half-open range of a file, from `start` up to `end`.
 ///
-/// A span names its file, so that a diagnostic about one runbook can point into another one or into the
-/// configuration. A span may be empty: something is missing *here*.
+/// A span names its file, so a diagnostic can point into another runbook or into the configuration. An empty span marks
+/// the place where something is missing.
 public struct SourceSpan: Hashable, Sendable {
-    /// A number and not a text: a tree holds dozens of spans for each step, and copying a number costs nothing.
+    /// The interned path, because each step has dozens of spans and copying a number is free.
     @usableFromInline let file: SourcePath
     public var start: SourcePosition
     public var end: SourcePosition
@@ -15,7 +15,7 @@ public struct SourceSpan: Hashable, Sendable {
         self.init(SourcePath(path), start: start, end: end)
     }
 
-    /// The span in a file whose path is known by its number.
+    /// Creates a span from an interned path.
     @inlinable
     public init(_ file: SourcePath, start: SourcePosition, end: SourcePosition) {
         self.file = file
@@ -25,15 +25,15 @@ public struct SourceSpan: Hashable, Sendable {
 
     package var path: String { self.file.text }
 
-    /// Which file it is, faster than by its path.
+    /// The interned path, which is faster to compare than the text.
     package var pathNumber: SourcePath { self.file }
 
-    /// Whether both lie in one file, without looking up what it is called.
+    /// Whether both spans are in the same file.
     package func isInFile(of other: Self) -> Bool { self.file == other.file }
 
-    /// Says "this file" when no line of it is more to blame than another.
+    /// Returns a span for a whole file, used when no single line is at fault.
     ///
-    /// An empty path says that no file is to blame either.
+    /// An empty path means that no file is at fault either.
     package static func wholeFile(_ path: String) -> Self {
         let nowhere = SourcePosition(line: 0, column: 0, offset: 0)
         return Self(SourcePath(path), start: nowhere, end: nowhere)
@@ -45,7 +45,7 @@ public struct SourceSpan: Hashable, Sendable {
 
     @inlinable public var utf8Range: Range<Int> { self.start.offset..<self.end.offset }
 
-    /// The empty span just behind this one.
+    /// The empty span at the end of this one.
     package var tail: Self { Self(self.file, start: self.end, end: self.end) }
 
     /// The span from the start of this one to the end of the other.

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A value and where it was written.
+/// A value and its source position.
 ///
-/// It is public, like the places that it is made of, though nobody outside uses it: the compiler copies into other modules only what is
-/// public, and a runbook has dozens of these for each step.
+/// It is public, like the span types, only because the compiler inlines nothing else across modules, and a runbook has
+/// dozens of these per step.
 public struct Spanned<Value: Sendable>: Sendable {
     public let value: Value
     public let span: SourceSpan

@@ -2,9 +2,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension String {
-    /// Whether a text of ASCII stands somewhere inside, byte for byte.
+    /// Whether the string contains an ASCII substring, compared byte by byte.
     ///
-    /// `contains` of the standard library prepares a search table for every question, which costs more than the search does here.
+    /// The standard library's `contains` builds a search table for every call, which costs more than this search.
     package func holds(_ mark: StaticString) -> Bool {
         var text = self
         return text.withUTF8 { bytes in

@@ -1,11 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Text that is safe on a terminal.
+/// Escapes text so that it is safe to print on a terminal.
 ///
-/// A runbook from a pull request could otherwise clear the screen of whoever checks it, or show its lines
-/// in another order than they run. Line feeds are kept, and indented so that no second line can pass for
-/// a diagnostic of its own.
+/// Otherwise a runbook from a pull request could clear the reviewer's screen or display its lines in a false order.
+/// Line feeds are kept but indented, so that no line can pose as a separate diagnostic.
 func visible(_ text: String) -> String {
     var text = text
     let isPlain = text.withUTF8 { isVisible(UnsafeRawBufferPointer($0)) }
@@ -13,7 +12,9 @@ func visible(_ text: String) -> String {
     return text.map { $0 == "\n" || $0 == "\r\n" ? "\n  " : visible($0) }.joined()
 }
 
-/// One character of a source line, as it is shown: a tab takes four cells.
+/// Returns the display form of one source character.
+///
+/// A tab takes four cells.
 func visible(_ character: Character) -> String {
     if character == "\t" { return "    " }
     guard character.unicodeScalars.contains(where: isUnsafeOnTerminal) else { return String(character) }
@@ -29,10 +30,10 @@ private func isUnsafeOnTerminal(_ scalar: Unicode.Scalar) -> Bool {
     }
 }
 
-/// How many cells a terminal gives to a text.
+/// Returns the width of a text in terminal cells.
 ///
-/// Terminals disagree about the newest emoji; this follows Unicode's East Asian Width, and takes a cluster
-/// for as wide as its widest scalar.
+/// Terminals disagree about the newest emoji. This follows Unicode's East Asian Width, and gives a cluster the width of
+/// its widest scalar.
 func terminalWidth(of text: String) -> Int {
     text.reduce(0) { width, character in
         width + character.unicodeScalars.reduce(0) { max($0, terminalWidth(of: $1)) }

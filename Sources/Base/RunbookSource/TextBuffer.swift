@@ -1,15 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A long text that is put together of short pieces.
+/// A buffer for building a long text from short pieces.
 ///
-/// A `String` looks at every piece that it takes in; these bytes are looked at once, when all of them are there.
+/// A `String` validates every appended piece, whereas these bytes are validated once at the end.
 struct TextBuffer {
     private var bytes: [UInt8] = []
 
     var string: String { String(decoding: self.bytes, as: UTF8.self) }
 
-    /// Whether it has as much as a pipe takes at once.
+    /// Whether it holds a full pipe buffer's worth.
     var isFull: Bool { self.bytes.count >= 64 << 10 }
 
     mutating func removeAll() {
@@ -21,7 +21,7 @@ struct TextBuffer {
         text.withUTF8 { self.bytes.append(contentsOf: $0) }
     }
 
-    /// A few signs of ASCII.
+    /// Appends a short ASCII literal.
     @inline(__always)
     mutating func write(signs: StaticString) {
         signs.withUTF8Buffer { for byte in $0 { self.bytes.append(byte) } }
@@ -31,7 +31,7 @@ struct TextBuffer {
         self.bytes.append(contentsOf: repeatElement(UInt8(ascii: character), count: count))
     }
 
-    /// - Returns: how many digits it has.
+    /// Appends a number, and returns its digit count.
     @discardableResult
     mutating func write(number: Int) -> Int {
         let start = self.bytes.count

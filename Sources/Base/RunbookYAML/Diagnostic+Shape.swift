@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// Mistakes in the shape of a file: what is where, and written how.
+/// Structural errors in a file.
 extension Diagnostic {
     package static func wrongShape(_ what: String, needed: String, found node: YAMLNode, help: String?) -> Self {
         Self(
@@ -15,7 +15,7 @@ extension Diagnostic {
         )
     }
 
-    /// What helps with a value of the wrong shape, whatever it is for.
+    /// Returns generic help for a value of the wrong shape.
     private static func cure(for node: YAMLNode, _ needed: String) -> String {
         guard !needed.hasPrefix("a mapping") else {
             return "write one 'NAME: …' per line"
@@ -36,7 +36,9 @@ extension Diagnostic {
         }
     }
 
-    /// `lacking` is a required key that is not there.
+    /// Reports an unknown key.
+    ///
+    /// `lacking` is a required key that is missing.
     package static func unknownKey(
         _ key: String,
         in what: String,

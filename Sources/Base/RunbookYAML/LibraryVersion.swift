@@ -4,7 +4,7 @@
 internal import CLibYAML
 
 extension YAMLDocument {
-    /// The version of libyaml as it is loaded.
+    /// The version of the loaded libyaml.
     package static var libraryVersion: String? {
         unsafe yaml_get_version_string().map { unsafe String(cString: $0) }
     }

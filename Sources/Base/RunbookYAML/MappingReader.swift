@@ -4,11 +4,13 @@
 package import KeyTables
 package import RunbookSource
 
-/// Collects what is wrong while the tree is read; reading never stops at a mistake.
+/// Collects diagnostics while a tree is read.
+///
+/// Reading never stops at an error.
 package final class DiagnosticSink {
     package private(set) var diagnostics: [Diagnostic] = []
 
-    /// What the reader of one kind of file wants to remember from one place of it to the next.
+    /// A cache that the reader of one kind of file shares across the file.
     package let memory: AnyObject?
     /// The table of each mapping that has been read, by its place.
     package fileprivate(set) var tables: [SourceSpan: KeyTable] = [:]
@@ -17,7 +19,7 @@ package final class DiagnosticSink {
         self.memory = memory
     }
 
-    /// A file with more mistakes is something else than it should be, and each takes memory.
+    /// The maximum number of diagnostics, which bounds memory for a file of the wrong kind.
     private static let limit = 2_000
 
     package func report(_ diagnostic: Diagnostic) {
@@ -34,17 +36,19 @@ package final class DiagnosticSink {
 /// Every `take` reports a value of the wrong shape and returns nothing for it, so that a caller cannot tell it from a missing one; what is
 /// *required* is reported once, by ``finish(reportingUnknownKeys:)``, and not at all when it is only misspelt.
 package struct MappingReader {
-    /// What the mapping is, for messages: `step 'look'`, `'retry'`.
+    /// The mapping's name for messages, such as `step 'check'` or `'retry'`.
     package var what: String {
         guard let name = self.name else {
             return self.kind
         }
         return self.kind.isEmpty ? "'\(name)'" : "\(self.kind) '\(name)'"
     }
-    /// What is named: `step`; what the author called it is put behind it only where there is something to say.
+    /// The kind of mapping, such as `step`.
+    ///
+    /// Its name is appended only when a message is built.
     package var kind: String
     package var name: String?
-    /// The mapping's own place, and that of the key it belongs to.
+    /// The position of the mapping, including its key.
     package let span: SourceSpan
     private let pairs: [YAMLPair]
     package let sink: DiagnosticSink
@@ -56,7 +60,7 @@ package struct MappingReader {
     private var claimed: Set<String> = []
     private var missing: [(key: String, help: String?)] = []
 
-    /// Nothing, and a diagnostic, when the node is no mapping.
+    /// Fails with a diagnostic if the node is not a mapping.
     package init?(
         _ node: YAMLNode,
         what: String,
@@ -67,7 +71,7 @@ package struct MappingReader {
         self.init(node, kind: what, name: nil, keys: keys, sink: sink, help: help())
     }
 
-    /// A mapping that is called `kind 'name'`, or `'name'` without a kind.
+    /// Creates a reader for a mapping that messages call `kind 'name'`, or `'name'` if there is no kind.
     package init?(
         _ node: YAMLNode,
         kind: String,
@@ -116,7 +120,7 @@ package struct MappingReader {
         return self.pairs.filter { keys.contains($0.key.text) }
     }
 
-    /// The pair with one of these keys that comes first, and the second one, if there are two.
+    /// Returns the first pair with one of these keys, and the second if there is one.
     package func choice(of keys: [String]) -> (pair: YAMLPair, second: YAMLPair?)? {
         let found = self.pairs(of: keys)
         return found.first.map { ($0, found.dropFirst().first) }
@@ -132,7 +136,9 @@ package struct MappingReader {
         return node
     }
 
-    /// A mapping with more strange keys is something else altogether.
+    /// The maximum number of unknown keys to report.
+    ///
+    /// A mapping with more is of the wrong kind.
     private static let strangeLimit = 100
 
     /// Reports unknown keys with a suggestion, missing keys, and keys that are given together with an alias.
@@ -150,7 +156,7 @@ package struct MappingReader {
             let known = self.table.names.sorted()
             for pair in strange.prefix(Self.strangeLimit) {
                 let meant = DidYouMean.suggestion(for: pair.key.text, among: absent)
-                // A strange key where one is missing was probably meant to be that one.
+                // An unknown key was probably meant to be the missing one.
                 let lacking =
                     meant == nil && reportingUnknownKeys ? self.missing.first { !misspelt.contains($0.key) }?.key : nil
                 (meant ?? lacking).map { misspelt.append($0) }
@@ -329,7 +335,7 @@ package struct MappingReader {
         return elements
     }
 
-    /// The pairs of a mapping whose keys are names of the author's own.
+    /// Reads the pairs of a mapping with user-defined keys.
     package func named(_ key: String, _ needed: String) -> [(name: Spanned<String>, value: YAMLNode)]? {
         guard let node = self.take(key) else {
             return nil
@@ -343,7 +349,7 @@ package struct MappingReader {
 }
 
 extension MappingReader {
-    /// A reader of nothing, for single texts that stand in a list.
+    /// Returns a reader without pairs, for reading the scalars of a list.
     package static func forTexts(_ sink: DiagnosticSink, at span: SourceSpan) -> MappingReader? {
         MappingReader(empty: "a list", span: span, sink: sink)
     }

@@ -3,10 +3,10 @@
 
 import RunbookSource
 
-/// Reads a scalar from its source once more, this time remembering where each byte came from.
+/// Re-reads a scalar from its source, recording the origin of each byte.
 struct ScalarTracer {
     private let bytes: [UInt8]
-    /// No more than this many bytes are traced; the scalar is known to have no more.
+    /// The scalar's known length, which bounds the tracing.
     private let limit: Int
     private var text: [UInt8] = []
     private var pieces: [YAMLScalarMap.Piece] = []
@@ -78,7 +78,7 @@ extension ScalarTracer {
 
     private func isBreak(_ index: Int) -> Bool { self.bytes[index] == 0x0A || self.bytes[index] == 0x0D }
 
-    /// The index behind a line break.
+    /// Returns the index after a line break.
     private func afterBreak(_ index: Int) -> Int {
         let isPair = self.bytes[index] == 0x0D && index + 1 < self.bytes.count && self.bytes[index + 1] == 0x0A
         return index + (isPair ? 2 : 1)
@@ -97,7 +97,7 @@ extension ScalarTracer {
             if self.isBlank(index) {
                 var end = index
                 while end < range.upperBound, self.isBlank(end) { end += 1 }
-                // Blanks before a line break belong to no line.
+                // Spaces before a line break are dropped.
                 if end == range.upperBound || !self.isBreak(end) {
                     self.copy(index..<end)
                 }
@@ -118,7 +118,9 @@ extension ScalarTracer {
         }
     }
 
-    /// One break is a space, and nothing if escaped; every further one is a line feed.
+    /// Folds line breaks.
+    ///
+    /// The first becomes a space, or nothing if it is escaped, and each further one becomes a line feed.
     private mutating func foldBreaks(from start: Int, in range: Range<Int>, isEscaped: Bool) -> Int {
         var index = self.afterBreak(start)
         let firstEnd = index
@@ -173,10 +175,10 @@ extension ScalarTracer {
 // MARK: Blocks
 
 extension ScalarTracer {
-    /// The columns that may be the indentation of a block.
+    /// Returns the candidate indentations of a block scalar.
     ///
-    /// The first line that says something has it, or a longer blank one above; but a header may count it from
-    /// a parent that is not known here. Other styles have none, so one pass will do.
+    /// The first non-blank line sets it, or a longer blank line above. A header may instead give it relative to a
+    /// parent that is unknown here. Other styles need only one pass.
     private static func indentations(of scalar: YAMLScalar, in bytes: [UInt8]) -> [Int] {
         guard scalar.style == .literal || scalar.style == .folded else { return [0] }
         var index = scalar.span.start.offset
@@ -197,7 +199,7 @@ extension ScalarTracer {
         return isCounted ? Array((0...min(deepest, searched)).reversed()) : [max(column, 1), deepest]
     }
 
-    /// Follows libyaml's own way through a block, which is the standard's except in corners.
+    /// Traces a block scalar as libyaml reads it, which differs from the standard only in corner cases.
     private mutating func traceBlock(from start: Int, indentation: Int, isFolded: Bool) {
         var index = start
         var chomping: UInt8 = 0
@@ -250,7 +252,7 @@ extension ScalarTracer {
         }
     }
 
-    /// Goes to the first line that is not blank, behind its indentation, and returns the column reached.
+    /// Skips to the first non-blank line and past its indentation, and returns the column reached.
     private func skipBlankLines(
         from index: inout Int,
         indentation: Int,

@@ -3,7 +3,7 @@
 
 import RunbookSource
 
-// What ``YAMLErrorMessages`` reports.
+// The diagnostics of ``YAMLErrorMessages``.
 
 extension Diagnostic {
     static func tabIndent(at span: SourceSpan, others: Int) -> Self {

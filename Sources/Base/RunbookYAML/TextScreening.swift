@@ -3,13 +3,13 @@
 
 import RunbookSource
 
-/// Looks for what must not be in a text at all, before libyaml sees it.
+/// Rejects dangerous characters before libyaml sees the text.
 ///
-/// Invisible characters can make a runbook read differently from how it runs; line separators that only
-/// some programs know would make line numbers differ; and directives cost libyaml the square of their number.
+/// Invisible characters can make a runbook read differently from how it runs. Unusual line separators would make line
+/// numbers disagree between programs. Directives take libyaml quadratic time.
 struct TextScreening {
     var diagnostics: [Diagnostic] = []
-    /// Whether libyaml would count lines as we do, and get through.
+    /// Whether libyaml can parse the text and will count its lines as we do.
     private(set) var isReadable = true
 
     init(of file: SourceFile, limit: Int) {
@@ -47,7 +47,7 @@ struct TextScreening {
                 continue
             }
             let length = byte < 0xE0 ? 2 : byte < 0xF0 ? 3 : 4
-            // Everything to be found starts with one of these.
+            // Every character of interest starts with one of these bytes.
             if byte == 0xC2 || byte == 0xD8 || byte == 0xE2 || byte == 0xEF {
                 let scalar = bytes[index + 1..<index + length].reduce(UInt32(byte) & (0x7F >> UInt32(length))) {
                     $0 << 6 | UInt32($1 & 0x3F)
@@ -56,7 +56,7 @@ struct TextScreening {
             }
             index += length
         }
-        // What was not looked at must not be read either.
+        // Text that was not screened must not be parsed.
         self.isReadable = self.isReadable && index >= bytes.count
     }
 
@@ -80,13 +80,13 @@ struct TextScreening {
         }
     }
 
-    /// Whether there are only blanks before a place on its line.
+    /// Whether only spaces precede this index on its line.
     private static func isIndentation(_ bytes: [UInt8], before index: Int) -> Bool {
         let line = bytes[..<index].reversed().prefix { $0 != 0x0A }
         return line.allSatisfy { $0 == 0x20 }
     }
 
-    /// The first line that says something may be `%YAML 1.2`, and no directive otherwise.
+    /// Rejects directives, except for `%YAML 1.2` as the first non-blank line.
     private mutating func findDirective(in file: SourceFile) {
         var mayNameVersion = true
         for line in 1...file.lineCount {

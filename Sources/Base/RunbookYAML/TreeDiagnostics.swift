@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-// What ``YAMLTreeBuilder`` reports.
+// The diagnostics of ``YAMLTreeBuilder``.
 
 extension Diagnostic {
     static func emptyFile(_ file: SourceFile) -> Self {
@@ -122,7 +122,7 @@ extension Diagnostic {
 
     static func unknownAlias(_ name: String, at span: SourceSpan, known: [String]) -> Self {
         let suggestion = DidYouMean.suggestion(for: name, among: known).map { "did you mean '*\($0)'?" }
-        // `*base.monitoring` looks like a part of `&base`, and is another name altogether.
+        // `*base.monitoring` looks like a field of `&base`, but is a different anchor name.
         let whole = name.firstIndex(of: ".").map { String(name[..<$0]) }
         let part = whole.flatMap { whole in
             known.contains(whole)
@@ -169,9 +169,9 @@ extension Diagnostic {
         )
     }
 
-    /// Other readers would take an unquoted text for something else.
+    /// Reports an unquoted text that other YAML readers would parse as another type.
     ///
-    /// For checkers that expect text and find a scalar that ``YAMLScalar/looksAmbiguous``.
+    /// Checkers that expect text use it for a scalar that ``YAMLScalar/looksAmbiguous``.
     package static func ambiguousScalar(_ scalar: YAMLScalar) -> Self {
         Self(
             code: Code(33),
@@ -185,7 +185,7 @@ extension Diagnostic {
     }
 }
 
-/// A name that is quoted in a message, cut to what fits on a line.
+/// Truncates a name for quoting in a message.
 func shortened(_ text: String) -> String {
     let limit = 60
     let line = text.prefix { !$0.isNewline }

@@ -3,15 +3,15 @@
 
 package import RunbookSource
 
-/// A YAML file that has been read: the tree if there is one, and everything wrong with the file.
+/// A parsed YAML file: its tree, if there is one, and its diagnostics.
 ///
-/// The tree is there even if there are errors, as long as libyaml could go on; whoever reads it then finds
-/// more mistakes in the same pass. It must not be *used* unless ``isUsable``.
+/// The tree exists despite errors as long as libyaml could continue, so that readers can find more errors in the same
+/// pass. Do not act on it unless ``isUsable`` is true.
 package struct YAMLDocument: Sendable {
     /// The text that positions refer to.
     package let file: SourceFile
     package let root: YAMLNode?
-    /// In source order.
+    /// The diagnostics in source order.
     package let diagnostics: [Diagnostic]
 
     package var isUsable: Bool { self.root != nil && !self.diagnostics.hasErrors }
@@ -46,7 +46,7 @@ package struct YAMLDocument: Sendable {
         return Self(file: file, root: root, diagnostics: screening.diagnostics.inSourceOrder())
     }
 
-    /// Reads bytes as they come from a disk or a stranger.
+    /// Parses untrusted bytes.
     package static func parse(
         path: String,
         bytes: [UInt8],
@@ -62,7 +62,7 @@ package struct YAMLDocument: Sendable {
         if let file = SourceFile(path: path, utf8: bytes) {
             return Self.parse(file, features: features, limits: limits)
         }
-        // What decodes differently is repaired, and the first repair stands where the damage is.
+        // Decoding repairs invalid bytes, so the first difference locates the damage.
         let file = SourceFile(path: path, text: String(decoding: bytes, as: UTF8.self))
         let offset = zip(file.utf8, bytes).enumerated().first { $1.0 != $1.1 }?.offset ?? bytes.count
         let start = min(offset, file.utf8.count)

@@ -3,10 +3,10 @@
 
 import RunbookSource
 
-/// Says in an author's words why libyaml stopped.
+/// Turns libyaml's errors into messages that an author can act on.
 ///
-/// libyaml reports what its scanner expected; the cause is often a line above. So the source around the
-/// place decides which of a few common mistakes it was.
+/// libyaml reports what its scanner expected, but the cause is often a line above. The surrounding source is used to
+/// recognize a few common mistakes.
 struct YAMLErrorMessages {
     /// The innermost collection that was open.
     struct Context {
@@ -17,7 +17,7 @@ struct YAMLErrorMessages {
 
     let file: SourceFile
     let innermost: Context?
-    /// Where the last key or text stands that could be read.
+    /// The position of the last key or scalar that was parsed.
     let lastText: SourceSpan?
 
     init(in file: SourceFile, innermost: Context?, lastText: SourceSpan?) {
@@ -72,10 +72,10 @@ struct YAMLErrorMessages {
     }
 }
 
-// MARK: Telling mistakes apart
+// MARK: Recognizing mistakes
 
 extension YAMLErrorMessages {
-    /// What a merge or a patch left behind in or above the line.
+    /// Detects a merge conflict marker or patch marker on or above the line.
     private func leftover(at trouble: YAMLSyntaxError) -> Diagnostic? {
         for number in [trouble.place.line, trouble.place.line - 1] where (1...self.file.lineCount).contains(number) {
             let range = self.trimmed(self.file.utf8Range(ofLine: number))
@@ -91,7 +91,7 @@ extension YAMLErrorMessages {
         return nil
     }
 
-    /// A quote that was never closed ends at the next one, lines below, with text right behind it.
+    /// Detects an unclosed quote, which ends at the next quote some lines below and has text directly after it.
     private func quoteClosedByNext(_ trouble: YAMLSyntaxError) -> Diagnostic? {
         guard let text = self.lastText, text.start.line < text.end.line, text.end.offset == trouble.place.offset else {
             return nil
@@ -106,7 +106,7 @@ extension YAMLErrorMessages {
         guard let tab = blanks.firstIndex(of: 0x09), trouble.place.offset <= blanks.endIndex, !blanks.isEmpty else {
             return nil
         }
-        // The other lines with a tab come up one by one otherwise.
+        // Count the other lines with tabs, so that they are not reported one by one.
         var others = 0
         let searched = 10_000
         for number in (trouble.place.line + 1)..<(trouble.place.line + searched) where number <= self.file.lineCount {
@@ -129,7 +129,7 @@ extension YAMLErrorMessages {
             let isItem = dashes.contains(0x20)
             if !text.isEmpty, Self.separator(in: text) == nil, text.last != UInt8(ascii: ":") {
                 let diagnostic = self.noColon(in: text.startIndex..<text.endIndex)
-                // Below an item of plain text, it is this line that stands wrong.
+                // Below a plain-text item, this line is the one that is wrongly indented.
                 if !isItem || text.contains(UInt8(ascii: ":")) { return diagnostic }
             }
         }
@@ -154,7 +154,7 @@ extension YAMLErrorMessages {
         return .indentation(self.file.text(of: key), at: key, mapping: self.enclosing(trouble))
     }
 
-    /// The same mistake in the keys below, which otherwise come up one by one.
+    /// Finds the same mistake in later keys, so that they are not reported one by one.
     private func textBehindQuotes(below line: Int) -> [SourceSpan] {
         let most = 8
         var found: [SourceSpan] = []
@@ -225,7 +225,7 @@ extension YAMLErrorMessages {
         return self.noColon(in: start..<line.upperBound)
     }
 
-    /// A line that should be a key and its value, and has nothing that separates them.
+    /// Reports a line that should be a key and a value but has no colon.
     private func noColon(in range: Range<Int>) -> Diagnostic {
         let span = self.file.span(utf8Range: range)
         let text = self.file.text(of: span)
@@ -237,7 +237,7 @@ extension YAMLErrorMessages {
     }
 }
 
-// MARK: Places
+// MARK: Positions
 
 extension YAMLErrorMessages {
     private func span(_ place: SourcePosition, length: Int) -> SourceSpan {
@@ -263,7 +263,7 @@ extension YAMLErrorMessages {
         return self.file.span(utf8Range: rest.lowerBound..<end)
     }
 
-    /// What a line starts with: its key without the colon, or its first word.
+    /// Returns a line's key without the colon, or else its first word.
     private func firstWord(ofLine line: Int) -> SourceSpan {
         let range = self.trimmed(self.file.utf8Range(ofLine: line))
         let text = self.file.utf8[range]
@@ -271,7 +271,7 @@ extension YAMLErrorMessages {
         return self.file.span(utf8Range: range.lowerBound..<max(end, min(range.lowerBound + 1, range.upperBound)))
     }
 
-    /// The nearest line above that says something.
+    /// Returns the nearest line above that has content.
     private func lineAbove(_ line: Int) -> Range<Int>? {
         let searched = 100
         for number in stride(from: line - 1, through: max(1, line - searched), by: -1) where number >= 1 {
@@ -290,7 +290,7 @@ extension YAMLErrorMessages {
         return first..<last + 1
     }
 
-    /// The collection that the author probably wanted to go on with: the nearest one whose start is known.
+    /// Returns the collection that the author probably meant to continue, which is the nearest one with a known start.
     private func enclosing(_ trouble: YAMLSyntaxError) -> SourceSpan? {
         guard trouble.contextPlace.offset < trouble.place.offset else { return nil }
         return self.span(trouble.contextPlace, length: 1)
@@ -314,7 +314,7 @@ extension YAMLErrorMessages {
         return nil
     }
 
-    /// libyaml points at the backslash, or at the digits behind `\x`.
+    /// Returns the range of an escape. libyaml points at the backslash, or at the digits after `\x`.
     private func escapeSpan(at place: SourcePosition) -> SourceSpan {
         var start = place.offset
         if start < self.file.utf8.count, self.file.utf8[start] != 0x5C {

@@ -4,7 +4,7 @@
 internal import CLibYAML
 import RunbookSource
 
-/// One thing that libyaml saw.
+/// One libyaml parser event.
 struct YAMLEvent {
     enum Kind {
         case streamStart
@@ -18,7 +18,7 @@ struct YAMLEvent {
         case collectionEnd
     }
 
-    /// What may stand in front of a value.
+    /// The anchor and tag that may precede a value.
     struct Properties {
         var anchor: String?
         var tag: String?
@@ -31,7 +31,7 @@ struct YAMLEvent {
     var end: SourcePosition
 }
 
-/// Why libyaml stopped, in its own words; ``YAMLErrorMessages`` knows better ones.
+/// An error in libyaml's own wording, which ``YAMLErrorMessages`` rewrites.
 struct YAMLSyntaxError: Error {
     var problem: String
     var place: SourcePosition
@@ -39,21 +39,25 @@ struct YAMLSyntaxError: Error {
     var contextPlace: SourcePosition
 }
 
-/// Reads libyaml's events, and turns its marks into positions of the file.
+/// Reads libyaml's events and converts its marks to file positions.
 ///
-/// A mark counts scalars from wherever libyaml started, which is behind a byte order mark. At the end of a
-/// file without a last line feed libyaml invents a line, so there the position is the file's own.
+/// A mark counts scalars from where libyaml started, after any byte order mark. If the file has no final line feed,
+/// libyaml adds a line, so the file's own end position is used there.
 @safe struct YAMLEventReader: ~Copyable {
     private let parser: UnsafeMutablePointer<yaml_parser_t>
     private let file: SourceFile
-    /// A scalar whose byte is known, somewhere behind which the next one probably is.
+    /// A scalar index with its known byte offset.
+    ///
+    /// The next lookup is usually shortly after it.
     private var known = (scalar: 0, offset: 0)
 
-    /// Farther than this a search in the file's table is faster than walking.
+    /// Beyond this distance, a search in the file's table is faster than scanning.
     private static let walkLimit = 512
     private static let byteOrderMark = 3
 
-    /// The bytes must stay where they are as long as the reader lives.
+    /// Creates a reader.
+    ///
+    /// The bytes must stay valid for its lifetime.
     init?(reading bytes: UnsafeBufferPointer<UInt8>, of file: SourceFile) {
         unsafe self.parser = .allocate(capacity: 1)
         guard unsafe yaml_parser_initialize(self.parser) == 1 else {

@@ -3,14 +3,14 @@
 
 import RunbookSource
 
-/// A list or mapping whose end has not come yet.
+/// A list or mapping that is still open.
 ///
-/// What is inside lies in the builder's own lists, where all open collections share the room, and is moved to a list of its own at the end.
+/// Its contents are in the builder's shared stacks, and are moved to their own array when it closes.
 struct YAMLFrame {
     enum Key {
         case text(YAMLScalar)
         case merge(YAMLScalar)
-        /// The key has been reported; its value is read and dropped.
+        /// The key has been reported as invalid, so its value is read and discarded.
         case unusable
     }
 
@@ -18,20 +18,20 @@ struct YAMLFrame {
     let isFlow: Bool
     let anchor: String?
     let start: SourcePosition
-    /// Where its own begin in the builder's list of nodes, or of pairs.
+    /// The index of its first element in the builder's stack of nodes or pairs.
     let first: Int
 
     var merges: [YAMLPair] = []
     /// The key whose value comes next.
     var key: Key?
-    /// Values inside, this collection included.
+    /// The number of values, including this collection.
     var weight = 1
-    /// The end of the last thing inside.
+    /// The end of its last element.
     var lastEnd: SourcePosition
-    /// Where each key stands; filled once there are too many to look through.
+    /// The position of each key, filled only when there are too many for linear search.
     var places: [String: SourceSpan] = [:]
 
-    /// Up to so many keys are looked through faster than they are looked up.
+    /// The number of keys up to which linear search is faster than hashing.
     static let smallMapping = 12
 
     init(isMapping: Bool, isFlow: Bool, anchor: String?, start: SourcePosition, first: Int) {
@@ -43,7 +43,7 @@ struct YAMLFrame {
         self.lastEnd = start
     }
 
-    /// What a message about an unfinished file can say about this collection.
+    /// The context for a syntax error inside this collection.
     var asContext: YAMLErrorMessages.Context {
         .init(start: self.start, isMapping: self.isMapping, isFlow: self.isFlow)
     }

@@ -1,25 +1,25 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much YAML one file may hold.
+/// The size limits of a YAML file.
 ///
-/// The defaults leave room for a runbook of a hundred thousand steps, and cost a small hostile file milliseconds.
+/// The defaults allow a runbook with a hundred thousand steps, and limit a small hostile file to milliseconds of work.
 package struct YAMLLimits: Hashable, Sendable {
-    /// The longest file.
+    /// The maximum file size.
     package var bytes: Int
-    /// Collections inside collections.
+    /// The maximum nesting depth.
     ///
-    /// libyaml slows down with the square of the depth, so this is what protects it, too.
+    /// It also protects libyaml, whose time is quadratic in the depth.
     package var depth: Int
-    /// Values in the tree once aliases are expanded; keys are not counted.
+    /// The maximum number of values after alias expansion, not counting keys.
     ///
-    /// A long file may hold more: one for every ``bytesPerNode`` bytes of it. Memory then grows with the file, and with nothing else.
+    /// A long file may have one for every ``bytesPerNode`` bytes, so memory grows only with the file size.
     package var nodes: Int
-    /// Keys of one mapping.
+    /// The maximum number of keys in one mapping.
     package var keys: Int
-    /// The longest line, in bytes.
+    /// The maximum line length in bytes.
     package var line: Int
-    /// Diagnostics for one file; what comes after is not reported.
+    /// The maximum number of diagnostics for one file.
     package var diagnostics: Int
 
     package init(
@@ -38,14 +38,14 @@ package struct YAMLLimits: Hashable, Sendable {
         self.diagnostics = diagnostics
     }
 
-    /// Runbooks have twelve bytes for each value.
+    /// A safe lower bound, since runbooks average twelve bytes per value.
     package static let bytesPerNode = 8
 
-    /// The most values of a file of this size.
+    /// Returns the value limit for a file of this size.
     func nodes(inFileOf bytes: Int) -> Int { max(self.nodes, bytes / Self.bytesPerNode) }
 }
 
-/// What a kind of file may use of YAML.
+/// The optional YAML features that a kind of file allows.
 package struct YAMLFeatures: OptionSet, Hashable, Sendable {
     package let rawValue: UInt8
 
@@ -54,7 +54,7 @@ package struct YAMLFeatures: OptionSet, Hashable, Sendable {
     /// `<<: *defaults`, merged one level deep: keys of the mapping win, then earlier mappings of a list.
     package static let mergeKeys = Self(rawValue: 1)
 
-    /// Runbooks read from top to bottom, so nothing may come in sideways.
+    /// Runbooks allow no merge keys, so that they can be read from top to bottom.
     package static let runbook: Self = []
     package static let configuration: Self = [.mergeKeys]
 }

@@ -3,24 +3,25 @@
 
 package import RunbookSource
 
-/// A value in a YAML file, and where it stands.
+/// A YAML value with its source position.
 ///
-/// The tree is what the author wrote: aliases are expanded, nothing else is. Typing is left to whoever
-/// reads a scalar, see ``YAMLScalar/resolved``.
+/// The tree mirrors the source, except that aliases are expanded. Scalars are not typed until they are read; see
+/// ``YAMLScalar/resolved``.
 package struct YAMLNode: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         case scalar(YAMLScalar)
         case sequence([YAMLNode])
-        /// Keys are distinct, and in the order of the file.
+        /// A mapping, with unique keys in file order.
         case mapping([YAMLPair])
     }
 
-    /// Half as large as kind, span and alias side by side: the tree is most of what is made of a long file.
+    /// A compact form that is half the size of separate kind, span and alias fields, because the tree dominates a long
+    /// file's memory.
     private enum Storage: Hashable, Sendable {
         case scalar(YAMLScalar)
         case sequence([YAMLNode], SourceSpan)
         case mapping([YAMLPair], SourceSpan)
-        /// What was written at another place.
+        /// A value that was written at another position.
         indirect case moved(Kind, SourceSpan, alias: SourceSpan?)
     }
 
@@ -52,10 +53,9 @@ package struct YAMLNode: Hashable, Sendable {
         set { self = Self(kind: newValue, span: self.span, alias: self.alias) }
     }
 
-    /// From the first to behind the last character of the value itself.
+    /// The range of the value itself.
     ///
-    /// Anchors, comments and blank lines around it are left out; a value that is not given at all is an empty
-    /// span behind its colon.
+    /// It excludes anchors, comments and surrounding blank lines. An omitted value has an empty span after its colon.
     package var span: SourceSpan {
         get {
             switch self.storage {
@@ -66,7 +66,9 @@ package struct YAMLNode: Hashable, Sendable {
         set { self = Self(kind: self.kind, span: newValue, alias: self.alias) }
     }
 
-    /// Where the alias stands that brought the value here; `span` is then the anchored value's.
+    /// The position of the alias that produced this value, if any.
+    ///
+    /// `span` is then the anchored value's.
     package var alias: SourceSpan? {
         get { if case .moved(_, _, let alias) = self.storage { alias } else { nil } }
         set { self = Self(kind: self.kind, span: self.span, alias: newValue) }
@@ -118,13 +120,13 @@ extension YAMLNode {
         if case .scalar(let scalar) = self.kind { scalar.isNull } else { false }
     }
 
-    /// The text with its place; nothing for `null`, and for anything but a scalar.
+    /// The text with its position, or `nil` for `null` and for collections.
     package var spannedText: Spanned<String>? {
         guard case .scalar(let scalar) = self.kind, !scalar.isNull else { return nil }
         return Spanned(scalar.text, at: self.span)
     }
 
-    /// What kind of value this is, for a message: `a list`, `a mapping`, `a number`, `text`.
+    /// The kind of this value for use in a message, such as `a list`, `a mapping`, `a number` or `text`.
     package var kindName: String {
         switch self.kind {
         case .scalar(let scalar): scalar.resolved.kindName

@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// A text in a YAML file, as it reads once quotes, folding and escapes are undone.
+/// A YAML scalar after quotes, folding and escapes have been processed.
 package struct YAMLScalar: Hashable, Sendable {
     package enum Style: Hashable, Sendable {
         case plain
@@ -17,9 +17,11 @@ package struct YAMLScalar: Hashable, Sendable {
 
     package var text: String
     package var style: Style
-    /// Quotes and block header included.
+    /// The range, including any quotes or block header.
     package var span: SourceSpan
-    /// Where positions inside the text are looked up; without it they are all the whole scalar's, unless that is plain ASCII on one line.
+    /// The file used to map offsets in the text.
+    ///
+    /// Without it, every range maps to the whole scalar, unless that is plain ASCII on one line.
     private let file: SourceFile?
 
     package init(text: String, style: Style, span: SourceSpan, file: SourceFile? = nil) {
@@ -39,20 +41,20 @@ package struct YAMLScalar: Hashable, Sendable {
         hasher.combine(self.span)
     }
 
-    /// Where a range of the text's UTF-8 bytes stands in the file.
+    /// Maps a range of the text's UTF-8 bytes to the file.
     ///
-    /// Exact through quotes, escapes, folding and block indentation; where a text could not be followed, the
-    /// whole scalar. Every call reads the scalar anew: for many ranges of one scalar keep its ``map``.
+    /// The mapping is exact through quotes, escapes, folding and block indentation, and falls back to the whole scalar.
+    /// Each call re-reads the scalar, so keep its ``map`` for many ranges.
     package func span(ofUTF8Range range: Range<Int>) -> SourceSpan { self.map.span(ofUTF8Range: range) }
 
-    /// The way from positions in the text to positions in the file.
+    /// The mapping from text offsets to file positions.
     package var map: YAMLScalarMap { YAMLScalarMap(of: self, in: self.file) }
 }
 
 // MARK: Core schema
 
 extension YAMLScalar {
-    /// What a scalar means.
+    /// The typed value of a scalar.
     package enum Resolved: Hashable, Sendable {
         case null
         case bool(Bool)
@@ -70,10 +72,10 @@ extension YAMLScalar {
         }
     }
 
-    /// The meaning by YAML 1.2's core schema; only plain scalars are ever anything but text.
+    /// The value according to the YAML 1.2 core schema, in which only plain scalars can be anything but text.
     ///
-    /// One thing is stricter than the schema: a number with leading zeros is text, because YAML 1.1 and
-    /// half the readers of a runbook take `010` for eight. A whole number beyond 64 bits is a double.
+    /// Unlike in the schema, a number with leading zeros is text, because YAML 1.1 and many users read `010` as eight.
+    /// An integer beyond 64 bits is a double.
     package var resolved: Resolved {
         guard self.style == .plain else { return .string(self.text) }
         guard self.mayMeanMore else { return .string(self.text) }
@@ -92,7 +94,7 @@ extension YAMLScalar {
         return PlainNumber(self.text)?.resolved ?? .string(self.text)
     }
 
-    /// Whether the text is one of those that mean nothing.
+    /// Whether the scalar is a spelling of null.
     package var isNull: Bool {
         guard self.style == .plain else { return false }
         switch self.text.utf8.count {
@@ -103,7 +105,7 @@ extension YAMLScalar {
         }
     }
 
-    /// Whether the text begins like something that is no text; nearly all are ruled out by that.
+    /// Whether the first character allows a value other than text, which rules out most scalars.
     private var mayMeanMore: Bool {
         guard let first = self.text.utf8.first else { return true }
         switch first {
@@ -114,10 +116,10 @@ extension YAMLScalar {
         }
     }
 
-    /// Whether YAML 1.1 readers, or people, could take this text for something else: `yes`, `010`, `12:30:45`.
+    /// Whether YAML 1.1 parsers or users could read this text as another type, as with `yes`, `010` or `12:30:45`.
     package var looksAmbiguous: Bool { self.ambiguity != nil }
 
-    /// What others take the text for; nil when everyone agrees.
+    /// The other reading of the text, or `nil` if it is unambiguous.
     package var ambiguity: String? {
         guard self.style == .plain, let first = self.text.utf8.first else { return nil }
         switch self.text.utf8.count <= 3 ? self.text.lowercased() : "" {
@@ -160,7 +162,7 @@ private struct PlainNumber {
         }
     }
 
-    /// Whether the text is a whole number; nil when it is none at all, or has zeros in front.
+    /// Returns whether the text is an integer, or `nil` if it is not a number or has leading zeros.
     private static func isWhole(_ bytes: [UInt8]) -> Bool? {
         var rest = bytes[...]
         func takeDigits() -> Int {

@@ -3,15 +3,14 @@
 
 package import RunbookSource
 
-/// The way from positions in a scalar's text to positions in its file.
+/// Maps offsets in a scalar's text to positions in its file.
 ///
-/// Expressions live inside scalars, often folded ones, and a mistake in one should be underlined where it
-/// stands. libyaml only says where a scalar starts and ends, so the source is read once more, and the
-/// result is used only if it gives exactly the text that libyaml gave.
+/// Errors in expressions should be underlined exactly, even in folded scalars. libyaml reports only a scalar's start
+/// and end, so the source is re-read, and the result is used only if it reproduces libyaml's text.
 package struct YAMLScalarMap: Sendable {
-    /// Bytes of the text that stand together in the file.
+    /// A run of text bytes that is contiguous in the file.
     ///
-    /// If the lengths differ, the piece is an escape, or a line break that became a space.
+    /// If the lengths differ, it is an escape or a folded line break.
     struct Piece {
         var textStart: Int
         var textLength: Int
@@ -56,7 +55,7 @@ package struct YAMLScalarMap: Sendable {
             )
     }
 
-    /// In a scalar that has a column for each of its bytes.
+    /// Returns a position in a scalar that has one column per byte.
     private func position(_ offset: Int) -> SourcePosition {
         let start = self.whole.start
         return SourcePosition(line: start.line, column: start.column + offset - start.offset, offset: offset)
@@ -75,7 +74,7 @@ package struct YAMLScalarMap: Sendable {
         return piece.sourceStart + position - piece.textStart
     }
 
-    /// The last piece that does not start behind the position.
+    /// Returns the last piece that starts at or before the position.
     private func piece(at position: Int) -> Piece {
         var low = 0
         var high = self.pieces.count - 1

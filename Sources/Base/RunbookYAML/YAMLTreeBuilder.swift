@@ -3,7 +3,7 @@
 
 import RunbookSource
 
-/// Builds the tree from events, and refuses what a runbook may not contain.
+/// Builds the tree from parser events, and rejects the YAML features that are not allowed.
 struct YAMLTreeBuilder {
     let file: SourceFile
     let features: YAMLFeatures
@@ -11,7 +11,7 @@ struct YAMLTreeBuilder {
     private(set) var diagnostics: [Diagnostic]
 
     private var open: [YAMLFrame] = []
-    /// What is inside of the open lists, and of the open mappings, those of the innermost one last.
+    /// The contents of the open lists and mappings, with the innermost last.
     private var openNodes: [YAMLNode] = []
     private var openPairs: [YAMLPair] = []
     private var root: YAMLNode?
@@ -19,13 +19,13 @@ struct YAMLTreeBuilder {
     private var nodes = 0
     private let nodeLimit: Int
     private var hasTooManyAliases = false
-    /// Where the last key or text stands.
+    /// The position of the last key or scalar.
     private var lastText: SourceSpan?
 
-    /// A value that aliases may bring in again.
+    /// An anchored value that aliases can refer to.
     private struct Anchored {
         let node: YAMLNode
-        /// How many values it stands for.
+        /// The number of values that it expands to.
         let weight: Int
     }
 
@@ -57,7 +57,7 @@ struct YAMLTreeBuilder {
         return self.root
     }
 
-    /// Takes one event in, and says whether to go on.
+    /// Handles one event, and returns whether to continue.
     private mutating func handle(_ event: YAMLEvent) throws(YAMLSyntaxError) -> Bool {
         switch event.kind {
         case .streamStart, .documentStart:
@@ -135,14 +135,14 @@ extension YAMLTreeBuilder {
             self.anchors[anchor] = Anchored(node: node, weight: 1)
         }
         self.nodes += 1
-        // An empty document is told apart from one that says nothing but `null`.
+        // Distinguish an empty document from one that contains only `null`.
         guard !self.open.isEmpty || style != .plain || !text.isEmpty else { return }
         self.add(node, weight: 1, end: end)
     }
 
     private mutating func close(_ event: YAMLEvent) {
         guard let frame = self.open.popLast() else { return }
-        // libyaml ends a block collection where the next thing starts, which may be pages below.
+        // libyaml ends a block collection where the next token starts, which may be far below.
         let end = frame.isFlow ? event.end : max(frame.lastEnd, frame.start)
         let kind: YAMLNode.Kind =
             frame.isMapping ? .mapping(self.takePairs(of: frame)) : .sequence(self.takeNodes(of: frame))
@@ -164,7 +164,7 @@ extension YAMLTreeBuilder {
                 node.alias = place
                 weight = anchored.weight
             } else if !self.hasTooManyAliases {
-                // Said once: in a bomb nearly every alias is one too many.
+                // Report this once, because in an alias bomb nearly every alias exceeds the limit.
                 self.hasTooManyAliases = true
                 self.report(.aliasesExpandTooFar(limit: self.nodeLimit, at: place, anchor: anchored.node.span))
             }
@@ -192,7 +192,7 @@ extension YAMLTreeBuilder {
         return self.open[index].key == nil
     }
 
-    /// Puts a finished value where it belongs.
+    /// Adds a finished value to its parent.
     private mutating func add(_ node: YAMLNode, weight: Int, end: SourcePosition) {
         guard let index = self.open.indices.last else {
             self.root = node
@@ -252,7 +252,9 @@ extension YAMLTreeBuilder {
         }
     }
 
-    /// Where a key of the same text stands already; if nowhere, the key is expected to be added.
+    /// Returns the position of an earlier equal key.
+    ///
+    /// If there is none, the caller must add the key.
     private static func firstUse(of key: YAMLScalar, in frame: inout YAMLFrame, _ pairs: [YAMLPair]) -> SourceSpan? {
         let own = frame.first..<pairs.count
         guard own.count >= YAMLFrame.smallMapping else {
@@ -271,7 +273,7 @@ extension YAMLTreeBuilder {
         return nil
     }
 
-    /// The frame's own pairs, then what it merges in and does not have itself.
+    /// Removes and returns the frame's own pairs, followed by the merged pairs that it does not override.
     private mutating func takePairs(of frame: YAMLFrame) -> [YAMLPair] {
         var frame = frame
         for merge in frame.merges {
@@ -290,7 +292,9 @@ extension YAMLTreeBuilder {
         return Array(self.openPairs[frame.first...])
     }
 
-    /// `{port:80}` is a key `port:80` without a value, which nobody means: it is said, and read as what was meant.
+    /// Handles `{port:80}`, which YAML reads as a key without a value.
+    ///
+    /// It reports the mistake and returns the intended pair.
     private mutating func withoutMissingSpace(_ key: YAMLScalar, _ value: YAMLNode) -> YAMLPair? {
         guard key.style == .plain, value.span.isEmpty, value.alias == nil,
             let colon = key.text.utf8.firstIndex(of: UInt8(ascii: ":")), colon != key.text.startIndex
@@ -311,15 +315,15 @@ extension YAMLTreeBuilder {
     }
 }
 
-// MARK: Places
+// MARK: Positions
 
 extension YAMLTreeBuilder {
-    /// Where the value itself starts, behind its anchor and tag; tags are reported on the way.
+    /// Returns the start of a value after its anchor and tag, and reports any tag.
     private mutating func contentStart(_ event: YAMLEvent, _ properties: YAMLEvent.Properties) -> SourcePosition {
         guard !properties.isEmpty else { return event.start }
         let bytes = self.file.utf8
         var index = event.start.offset
-        // Behind its own properties may stand those of its first key, which are not this value's.
+        // The properties of its first key may follow its own, and must not be skipped.
         var remaining = (properties.anchor == nil ? 0 : 1) + (properties.tag == nil ? 0 : 1)
         scan: while index < bytes.count {
             switch bytes[index] {
@@ -338,7 +342,7 @@ extension YAMLTreeBuilder {
                 break scan
             }
         }
-        // A value that is left out ends before whatever comes next.
+        // An omitted value ends before the next token.
         guard case .scalar = event.kind, index > event.end.offset else {
             return self.file.position(atUTF8Offset: index)
         }
@@ -352,7 +356,7 @@ extension YAMLTreeBuilder {
         }
     }
 
-    /// A block scalar ends with its last line, not with the blank lines below it.
+    /// Trims the trailing blank lines from a block scalar's range.
     private func trimmed(_ end: SourcePosition, from start: SourcePosition) -> SourcePosition {
         var offset = min(end.offset, self.file.utf8.count)
         while offset > start.offset, [0x20, 0x09, 0x0A, 0x0D].contains(self.file.utf8[offset - 1]) {
@@ -361,7 +365,9 @@ extension YAMLTreeBuilder {
         return self.file.position(atUTF8Offset: offset)
     }
 
-    /// Behind the document only comments may follow; libyaml is not asked, so no second one costs anything.
+    /// Checks that only comments follow the document.
+    ///
+    /// This bypasses libyaml, so a second document is never parsed.
     private mutating func checkRest(behind end: SourcePosition) {
         var isEnded = self.file.utf8[..<end.offset].suffix(3).elementsEqual("...".utf8)
         for line in end.line...max(end.line, self.file.lineCount) {

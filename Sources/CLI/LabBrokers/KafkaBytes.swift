@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Kafka's binary encoding as the scripted brokers use it: written by hand and apart from the probe's own.
+/// Kafka's binary encoding for the scripted brokers, implemented independently of the probe's.
 package struct KafkaBytes {
     package private(set) var bytes: [UInt8] = []
     package let isFlexible: Bool
@@ -50,7 +50,7 @@ package struct KafkaBytes {
         if self.isFlexible { self.add(varint: count + 1) } else { self.add(Int32(count)) }
     }
 
-    /// One tagged field that nobody knows, as later versions of Kafka send them.
+    /// Adds one unknown tagged field, as later Kafka versions do.
     package mutating func addTags() {
         guard self.isFlexible else { return }
         self.bytes += [1, 0x55, 3, 0xAA, 0xBB, 0xCC]
@@ -63,7 +63,7 @@ package struct KafkaBytes {
     }
 }
 
-/// What a client asked, taken apart.
+/// A reader for the fields of a request.
 package struct KafkaRequestReader {
     private var rest: ArraySlice<UInt8>
     package let isFlexible: Bool
@@ -90,7 +90,7 @@ package struct KafkaRequestReader {
         return value
     }
 
-    /// -1 for none.
+    /// Reads an array length, which is -1 for null.
     package mutating func count() -> Int {
         self.isFlexible ? self.varint() - 1 : Int(self.number(Int32.self))
     }

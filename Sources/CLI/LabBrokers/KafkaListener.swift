@@ -6,11 +6,13 @@ internal import Synchronization
 
 /// A port that reads Kafka requests and writes responses, with one thread per connection.
 final class KafkaListener: Sendable {
-    /// Connections at once; further ones are closed.
+    /// The maximum number of concurrent connections.
+    ///
+    /// Further ones are closed.
     private static let connectionLimit = 128
     /// Seconds for which a connection may be idle.
     private static let idleSeconds = 60
-    /// Bytes of the longest request.
+    /// The maximum request size in bytes.
     private static let requestLimit = 1 << 20
 
     private struct State {

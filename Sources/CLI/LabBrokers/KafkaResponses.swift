@@ -3,7 +3,7 @@
 
 /// The bodies of a scripted broker's answers, in every version that the program may ask for.
 package struct KafkaResponses: Sendable {
-    /// What Kafka 3.9 offers of the requests that are answered here.
+    /// The versions that Kafka 3.9 offers for the requests that are implemented here.
     package static let offered: [Int16: ClosedRange<Int16>] = [
         2: 0...9, 3: 0...12, 9: 0...9, 16: 0...5, 18: 0...4, 32: 1...4, 46: 0...0, 60: 0...1,
     ]
@@ -32,7 +32,9 @@ package struct KafkaResponses: Sendable {
         return version >= first[api] ?? .max
     }
 
-    /// `request` begins behind the client's name.
+    /// Returns the response body.
+    ///
+    /// `request` starts after the client id.
     package func body(_ api: Int16, _ version: Int16, _ request: some Sequence<UInt8>) -> [UInt8] {
         let isFlexible = Self.isFlexible(api, version)
         var words = KafkaRequestReader(request, isFlexible: isFlexible)
@@ -54,7 +56,7 @@ package struct KafkaResponses: Sendable {
         return answer.bytes
     }
 
-    /// Error 35 in the form of version 0, with what is offered instead.
+    /// Returns error 35 (UNSUPPORTED_VERSION) in the version 0 format, with the offered versions.
     private func refusal(of api: Int16) -> [UInt8] {
         var answer = KafkaBytes()
         answer.add(Int16(35))
@@ -92,7 +94,7 @@ package struct KafkaResponses: Sendable {
             answer.addTags()
         }
         if version >= 2 { answer.add(text: self.scene.clusterID) }
-        // In a quorum of controllers this is any broker that is alive.
+        // In KRaft mode this is any live broker.
         answer.add(self.scene.voters == nil ? self.scene.controller : self.scene.alive.randomElement() ?? -1)
         answer.add(list: wanted) { answer, name in
             let partitions = self.scene.topics[name]
@@ -167,7 +169,7 @@ package struct KafkaResponses: Sendable {
     }
 
     private func moves(_ answer: inout KafkaBytes) {
-        // Only the controller knows, or passes the question on.
+        // In ZooKeeper mode only the controller can answer. A KRaft broker forwards the request.
         let knows = self.scene.voters != nil || self.id == self.scene.controller
         answer.add(Int32(0))
         answer.add(Int16(knows ? 0 : 41))
@@ -332,12 +334,12 @@ package struct KafkaResponses: Sendable {
     }
 }
 
-/// One request as it came over the wire, without its length.
+/// One request as received, without its length prefix.
 package struct KafkaCall: Sendable {
     package let api: Int16
     package let version: Int16
     package let number: Int32
-    /// Behind the client's name.
+    /// The bytes after the client id.
     package let body: [UInt8]
 
     package init?(_ bytes: [UInt8]) {
@@ -352,7 +354,9 @@ package struct KafkaCall: Sendable {
         self.body = Array(bytes.dropFirst(10 + client.utf8.count))
     }
 
-    /// The answer as it goes over the wire; with another number it is one to another request.
+    /// Frames a response.
+    ///
+    /// Pass `number` to use the correlation id of another request.
     package func frame(_ body: [UInt8], number: Int32? = nil) -> [UInt8] {
         var message = KafkaBytes()
         message.add(number ?? self.number)

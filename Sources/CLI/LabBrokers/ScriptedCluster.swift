@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A pretend Kafka cluster: what its brokers tell, which changes while they listen.
+/// The state of a simulated Kafka cluster, which can change while its brokers are listening.
 package struct ScriptedCluster: Hashable, Sendable {
     package struct Partition: Hashable, Sendable {
         package var leader: Int32
@@ -11,9 +11,9 @@ package struct ScriptedCluster: Hashable, Sendable {
         package var adding: [Int32] = []
         /// The replicas on running brokers whose log directory has failed.
         package var inFailedDirectory: [Int32] = []
-        /// The records there are, by offset, with their times.
+        /// The offsets and timestamps of the records.
         package var records: [(offset: Int64, time: Int64)] = []
-        /// As records of the oldest format do.
+        /// Whether the records lack timestamps, as in the oldest message format.
         package var hidesTimes = false
         package var start: Int64 = 0
         package var end: Int64 = 0
@@ -38,11 +38,11 @@ package struct ScriptedCluster: Hashable, Sendable {
     /// The ids that are alive.
     package var alive: [Int32]
     package var controller: Int32
-    /// With voters the controllers are a quorum of their own; each with how long ago it had caught up, in milliseconds.
+    /// The KRaft voters, each with the milliseconds since it last caught up, or `nil` in ZooKeeper mode.
     package var voters: [(id: Int32, behind: Int64)]?
     package var topics: [String: [Partition]] = [:]
     package var leastInSync: [String: Int] = [:]
-    /// By group: the broker that coordinates it, and what it committed.
+    /// The coordinator and committed offsets of each group.
     package var groups: [String: (coordinator: Int32, commits: [String: [Int32: Int64]])] = [:]
 
     package init(alive: [Int32], controller: Int32) {
@@ -59,7 +59,7 @@ package struct ScriptedCluster: Hashable, Sendable {
     }
 }
 
-/// Where a broker says that it listens.
+/// A broker's advertised address.
 package struct KafkaListenerAddress: Hashable, Sendable {
     package var host: String
     package var port: UInt16

@@ -3,9 +3,9 @@
 
 internal import LabBrokers
 
-/// The text of `selfheal.yaml`: how the engine sees the lab.
+/// Generates the lab's `selfheal.yaml`.
 ///
-/// The one place that knows the shape of that file.
+/// This is the only place in the lab that knows that file's format.
 struct EngineConfiguration: Sendable {
     let layout: Layout
     let record: LabRecord
@@ -137,7 +137,9 @@ struct EngineConfiguration: Sendable {
         return "  \(service.rawValue): { \(verbs.joined(separator: ", ")) }"
     }
 
-    /// A double-quoted scalar; everything in it is printable ASCII by now, so two characters need care.
+    /// Returns a double-quoted scalar.
+    ///
+    /// The text is already printable ASCII, so only two characters need escaping.
     static func quote(_ text: String) -> String {
         "\"" + text.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : String($0) }.joined() + "\""
     }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The texts in a host's `etc` and `services`.
+/// Generates the files in a host's `etc` and `services` directories.
 struct HostConfiguration: Sendable {
     let layout: Layout
     let options: LabOptions
@@ -10,8 +10,8 @@ struct HostConfiguration: Sendable {
 
     func sshd(for host: LabRecord.Host) -> String {
         let folder = self.layout.host(host.name)
-        // HOME is the host's own, so that what a login leaves there lies on this host's disk, and the real user's
-        // ~/.bashrc (which bash reads for every command that sshd starts, unless SHLVL says that it is nested) stays out.
+        // Each host has its own HOME, so that a login's files stay on that host's disk and the real user's ~/.bashrc is
+        // not read. Bash reads it for every command that sshd starts, unless SHLVL shows a nested shell.
         return """
             ListenAddress \(host.address)
             Port \(self.record.ports.ssh)
@@ -41,8 +41,8 @@ struct HostConfiguration: Sendable {
         let folder = self.layout.host(member.name)
         let ports = self.record.ports
         var lines = [
-            // Members notice within four seconds that one is gone without a goodbye; sooner, and a machine that is busy
-            // starting something else breaks the quorum by itself.
+            // Members detect a silently lost peer within four seconds. With a shorter limit, a busy machine would break
+            // the quorum by itself.
             "tickTime=500", "initLimit=40", "syncLimit=\(self.record.setup.isReal ? 20 : 8)",
             "dataDir=\(folder.data)",
         ]
@@ -55,7 +55,7 @@ struct HostConfiguration: Sendable {
         }
         lines += [
             "clientPort=\(ports.client)", "clientPortAddress=\(member.address)", "maxClientCnxns=0",
-            // A short queue of waiting connections; a cut fills it (see NetworkCut).
+            // Keep the listen backlog short, because `NetworkCut` has to fill it.
             "clientPortListenBacklog=8",
             "4lw.commands.whitelist=srvr,mntr,ruok,conf,isro,stat",
             "admin.enableServer=\(self.options.hasAdminServer)",
@@ -67,7 +67,9 @@ struct HostConfiguration: Sendable {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// Debian's jar names in its manifest what else it needs, but not the servlet API, nor anything that writes a log.
+    /// Returns the script that starts ZooKeeper.
+    ///
+    /// The manifest of Debian's jar lists its dependencies, except for the servlet API and a logging backend.
     func zooKeeperDaemon(for member: LabRecord.Host) -> String {
         let folder = self.layout.host(member.name)
         let jars = self.programs.jars
@@ -113,7 +115,7 @@ struct HostConfiguration: Sendable {
         )
     }
 
-    /// What OpenSSH's client needs to reach every host by name.
+    /// An OpenSSH client configuration that reaches every host by name.
     var sshClient: String {
         let hosts = self.record.hosts.map { host in
             """

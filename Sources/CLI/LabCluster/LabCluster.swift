@@ -3,20 +3,23 @@
 
 internal import Probes
 
-/// A small real cluster on this machine, to break and to heal.
+/// A small real cluster on this machine, for injecting and repairing failures.
 ///
-/// Apache ZooKeeper servers, OpenSSH servers, and Kafka servers or stand-ins for them, each host on a loopback address of its
-/// own, everything below one folder, as whichever user asks. Nothing of it outlives ``down(folder:progress:)``.
+/// It consists of Apache ZooKeeper servers, OpenSSH servers, and Kafka servers or stand-ins. Each host has its own
+/// loopback address, all files are in one directory, and everything runs as the calling user.
+/// ``down(folder:progress:)`` removes all of it.
 ///
 /// ```
 ///     up ──▶ healthy ──break──▶ broken ──heal──▶ healthy
 ///               └─────────────────┴────── down ──▶ nothing left
 /// ```
 ///
-/// The cluster is processes and files, not this value: any process may ``open(_:)`` it.
+/// The cluster's state is in its processes and files, not in this value, so any process may ``open(_:)`` it.
 package struct LabCluster: Sendable {
     let layout: Layout
-    /// As it was when the cluster was opened; only ``LabRecord/breaks`` changes afterwards.
+    /// The record at the time the lab was opened.
+    ///
+    /// Only ``LabRecord/breaks`` changes afterwards.
     let record: LabRecord
     let prober: SocketProber
 
@@ -52,12 +55,12 @@ package struct LabCluster: Sendable {
         return try LabCluster(layout: layout, record: LabRecord.read(from: layout))
     }
 
-    /// What was broken and healed so far, in order.
+    /// Returns the faults and heals so far, in order.
     package func history() throws(LabError) -> [Break] {
         try LabRecord.read(from: self.layout).breaks
     }
 
-    /// Runs the service command as it would run on that host; the answer is its exit status and what it printed.
+    /// Runs the service command as it would run on that host, and returns its exit status and output.
     @discardableResult
     package func service(
         _ service: Service,
@@ -71,7 +74,7 @@ package struct LabCluster: Sendable {
         return (outcome.exitStatus, outcome.output)
     }
 
-    /// The service command, where anything but success is an error.
+    /// Runs the service command, and throws unless it succeeds.
     func require(_ service: Service, _ verb: String, on host: String) async throws(LabError) {
         try await ChildProcess.succeed(
             [self.layout.serviceCommand, service.rawValue, verb],
@@ -80,7 +83,7 @@ package struct LabCluster: Sendable {
         )
     }
 
-    /// The same for several hosts at once.
+    /// Runs the service command on several hosts concurrently, and throws unless all succeed.
     func require(_ service: Service, _ verb: String, on hosts: [LabRecord.Host]) async throws(LabError) {
         try await Concurrently.forEach(hosts) { (host) async throws(LabError) in
             try await self.require(service, verb, on: host.name)
@@ -95,7 +98,9 @@ package struct LabCluster: Sendable {
         MemberClient(host: member, port: self.record.ports.client, prober: self.prober)
     }
 
-    /// The host of that name; `what` it is called tells whoever asks for another.
+    /// Returns the host with this name.
+    ///
+    /// `what` names the kind of host in the error for an unknown name.
     func host(
         _ name: String,
         among hosts: [LabRecord.Host],

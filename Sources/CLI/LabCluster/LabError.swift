@@ -1,24 +1,24 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why the practice cluster could not do what it was asked.
+/// An error from a lab operation.
 ///
-/// A broken member is not an error: that is what the practice cluster is for, and ``LabStatus`` says so.
+/// A broken member is not an error. It is reported by ``LabStatus``.
 package struct LabError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: String, Hashable, Sendable {
         /// A program or library is not installed; the message says which package has it.
         case programMissing
         /// The options contradict themselves or go beyond a limit.
         case badOption
-        /// There is something in the folder already.
+        /// The directory is not empty.
         case folderTaken
-        /// The folder is not a practice cluster, or it belongs to somebody else.
+        /// The directory is not a lab, or belongs to another user.
         case notALab
         /// No loopback network is free on all the ports.
         case portTaken
-        /// A part was started and ended, or never answered.
+        /// A service exited after starting, or never answered.
         case couldNotStart
-        /// Something that has to come about did not, in time.
+        /// An expected state was not reached in time.
         case timedOut
         /// A member or broker of that name does not exist.
         case unknownName
@@ -26,12 +26,12 @@ package struct LabError: Error, Hashable, Sendable, CustomStringConvertible {
         case insideLab
         /// A process or a file could not be removed.
         case leftovers
-        /// The file system said no.
+        /// A file operation failed.
         case file
     }
 
     package var code: Code
-    /// What happened and what a person can do about it, with the part named.
+    /// The problem, the affected part and the fix.
     package var message: String
 
     package init(_ code: Code, _ message: String) {

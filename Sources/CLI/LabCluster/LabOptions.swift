@@ -3,7 +3,7 @@
 
 internal import Foundation
 
-/// What kind of practice cluster to build, and where.
+/// The options for building a lab.
 package struct LabOptions: Hashable, Sendable {
     /// The ports that each host listens on.
     ///
@@ -25,13 +25,19 @@ package struct LabOptions: Hashable, Sendable {
         package init() {}
     }
 
-    /// At most so many brokers: each is two more processes on this machine.
+    /// The maximum number of brokers.
+    ///
+    /// Each adds two processes on this machine.
     package static let brokersLimit = 9
 
-    /// Everything lives below this folder: absolute, and of letters, digits and `. _ / + @ -` alone, because it is
-    /// written into configuration files of four different syntaxes.
+    /// The lab's root directory.
+    ///
+    /// It must be absolute and contain only letters, digits and `. _ / + @ -`, because it is written into configuration
+    /// files with four different syntaxes.
     package var folder: String
-    /// 3 or 5: an even ensemble bears no more failures than the odd one below it.
+    /// The ensemble size, 3 or 5.
+    ///
+    /// An even ensemble tolerates no more failures than the next smaller odd one.
     package var members = 3
     package var brokers = 3
     /// `nil` gives a lab for the ZooKeeper runbooks: stand-in brokers, and a configuration without Kafka settings.
@@ -39,16 +45,18 @@ package struct LabOptions: Hashable, Sendable {
     /// The same seed gives the same cluster id and the same znodes.
     package var seed = UInt64.random(in: 0...UInt64.max)
     package var ports = Ports()
-    /// ZooKeeper's HTTP interface; costs some 7 MiB for each member.
+    /// Enables ZooKeeper's HTTP admin server, which costs about 7 MiB per member.
     package var hasAdminServer = false
-    /// Keeps transaction logs in a folder of their own, beside the snapshots' folder.
+    /// Keeps the transaction logs in a separate directory from the snapshots.
     package var separatesLogs = false
-    /// Sets `zookeeper.db.autocreate`; `nil` leaves ZooKeeper's default, which is `true`.
+    /// Sets `zookeeper.db.autocreate`, or keeps ZooKeeper's default of `true` if it is `nil`.
     ///
-    /// With `true` a member whose disk was emptied votes as if it had been empty for ever, which is the trap that a
-    /// quorum-loss runbook must not fall into. With `false` it waits.
+    /// With `true`, a member whose disk was wiped votes as if it had always been empty, which a quorum-loss runbook
+    /// must guard against. With `false`, it waits.
     package var createsMissingDatabase: Bool?
-    /// The command that stands in for a Kafka broker; `--listen ADDRESS:PORT` is appended, and then what it has to know of the others.
+    /// The command that starts a stand-in Kafka broker.
+    ///
+    /// `--listen ADDRESS:PORT` and the arguments that describe the other brokers are appended.
     package var standInCommand: [String]
     package var programs = Programs()
     /// How long the ensemble may take until it serves.
@@ -59,7 +67,7 @@ package struct LabOptions: Hashable, Sendable {
         self.standInCommand = standInCommand
     }
 
-    /// `selfheal-lab-USER` in the folder for temporary files: one lab for each user, unless another folder is named.
+    /// `selfheal-lab-USER` in the temporary directory, which gives each user one default lab.
     package static var defaultFolder: String {
         let temporary = ProcessInfo.processInfo.environment["TMPDIR"] ?? ""
         let base = temporary.hasPrefix("/") ? temporary : "/tmp"

@@ -45,7 +45,7 @@ extension LabRecord {
         try Files.replace(layout.record, with: Array(bytes) + [UInt8(ascii: "\n")])
     }
 
-    /// Reads, changes and writes the record as one act, also against another process.
+    /// Reads, changes and writes the record atomically, even across processes.
     static func update(
         in layout: Layout,
         _ change: (inout LabRecord) -> Void
@@ -55,7 +55,7 @@ extension LabRecord {
             throw LabError(.file, "'\(layout.recordLock)' cannot be opened: \(Files.reason())")
         }
         defer { close(lock) }
-        // Held for a few milliseconds by each holder, so waiting here is bounded in practice.
+        // The lock is held for only a few milliseconds, so this wait is short.
         guard flock(lock, LOCK_EX) == 0 else {
             throw LabError(.file, "'\(layout.recordLock)' cannot be locked: \(Files.reason())")
         }

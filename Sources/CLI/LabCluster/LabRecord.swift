@@ -3,11 +3,13 @@
 
 package import Foundation
 
-/// What was built, as `lab.json` keeps it.
+/// The description of a lab, stored in `lab.json`.
 ///
-/// Read again by every command, since each `selfheal lab …` is a process of its own.
+/// Every `selfheal lab` command is a separate process and reads it again.
 package struct LabRecord: Hashable, Sendable, Codable {
-    /// The layout of this file; another one is refused rather than guessed at.
+    /// The file format version.
+    ///
+    /// Other versions are refused.
     package static let currentFormat = 1
 
     package struct Host: Hashable, Sendable, Codable {
@@ -15,7 +17,7 @@ package struct LabRecord: Hashable, Sendable, Codable {
         /// The ZooKeeper server id or the broker id.
         package var number: Int
         package var address: String
-        /// Its public host key, as a known_hosts file has it after the address.
+        /// The public host key, in the format that follows the address in a known_hosts file.
         package var hostKey = ""
     }
 
@@ -54,7 +56,7 @@ package struct LabRecord: Hashable, Sendable, Codable {
 
     package var majority: Int { self.members.count / 2 + 1 }
 
-    /// The znodes as they were written; the seed gives them again.
+    /// The znodes that were written, regenerated from the random seed.
     var expectedTree: ZnodeTree {
         if self.members.isEmpty {
             return ZnodeTree()
@@ -108,12 +110,12 @@ extension LabRecord {
     }
 }
 
-/// Something that was broken on purpose, or healed.
+/// A record of an injected fault or of a heal.
 package struct Break: Hashable, Sendable, Codable {
     package var at: Date
     /// The mode's name, or `heal`.
     package var mode: String
     package var hosts: [String]
-    /// One sentence for each thing done, for the summary that a demonstration prints.
+    /// One sentence for each action, for the summary that a demo prints.
     package var acts: [String]
 }

@@ -4,19 +4,21 @@
 internal import Glibc
 import RunVocabulary
 
-/// Whether a folder is a lab of ours.
+/// Checks that a directory is our lab.
 ///
-/// The default folder has a name that anybody could guess in a place where anybody may write, so the owner is checked
-/// and links are not followed.
+/// The default directory has a predictable name in a world-writable location, so the owner is checked and links are not
+/// followed.
 extension Layout {
     private static let markerText = "A selfheal lab. Remove it with 'selfheal lab down'.\n"
 
-    /// What a command needs to be about this lab: nothing, or its folder.
+    /// The command-line option that selects this lab.
+    ///
+    /// It is empty for the default lab.
     package var option: String {
         self.folder == LabOptions.defaultFolder ? "" : " --folder \(ShellWords.quote(self.folder))"
     }
 
-    /// Takes a folder that does not exist or is empty.
+    /// Claims a directory that does not exist or is empty.
     func claim() throws(LabError) {
         if mkdir(self.folder, 0o700) != 0 {
             guard errno == EEXIST else {
@@ -34,7 +36,7 @@ extension Layout {
                 throw LabError(.folderTaken, "the directory '\(self.folder)' is not empty; choose another one")
             }
         }
-        // Of two that come at the same time, one makes the marker.
+        // If two processes race, only one creates the marker.
         try Files.write(self.marker, Self.markerText, isNew: true)
     }
 

@@ -1,18 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where everything lies below the lab's folder.
+/// The layout of the lab's directory.
 ///
 /// ```
-/// .selfheal-lab           marks the folder as ours; written first, removed last
+/// .selfheal-lab           marks the directory as ours; written first, removed last
 /// lab.json                what was built, and what was broken since
 /// selfheal.yaml           the configuration for the engine
-/// ssh_config              for people: ssh -F ssh_config zk1
+/// ssh_config              for users: ssh -F ssh_config zk1
 /// id_ed25519              the client's key, and .pub
-/// bin/service             stands where systemctl would
+/// bin/service             replaces systemctl
 /// bin/kafka               runs Kafka's own scripts, in a lab with real brokers
 /// ledger                  every start and stop that a host was asked for: time, host, service, verb
-/// brokers/                who of the brokers is alive, and who controls
+/// brokers/                the live brokers and the controller
 /// store/  notices.jsonl   the engine's own
 /// hosts/zk1/              one host: its disk
 ///     data/  log/  run/  etc/  home/  services/
@@ -31,7 +31,7 @@ struct Layout: Hashable, Sendable {
     var serviceCommand: String { "\(self.serviceFolder)/service" }
     var store: String { "\(self.folder)/store" }
     var notices: String { "\(self.folder)/notices.jsonl" }
-    /// Where the brokers' stand-ins leave word for one another.
+    /// The directory in which the stand-in brokers share their state.
     var brokerHall: String { "\(self.folder)/brokers" }
     var backups: String { "\(self.folder)/backups" }
     var loginCommand: String { "\(self.serviceFolder)/login" }
@@ -45,12 +45,12 @@ struct Layout: Hashable, Sendable {
     func host(_ name: String) -> HostLayout { HostLayout(folder: "\(self.hosts)/\(name)") }
 }
 
-/// One host's folder, which stands for its disk.
+/// One host's directory, which represents its disk.
 struct HostLayout: Hashable, Sendable {
     let folder: String
 
     var data: String { "\(self.folder)/data" }
-    /// The transaction logs' folder when they are kept apart.
+    /// The directory of the transaction logs, if they are kept separately.
     var separateLogs: String { "\(self.folder)/datalog" }
     var log: String { "\(self.folder)/log" }
     var run: String { "\(self.folder)/run" }
@@ -67,7 +67,7 @@ struct HostLayout: Hashable, Sendable {
 
     var all: [String] { [self.data, self.log, self.run, self.etc, self.home, self.services] }
 
-    /// Logins that outlived the SSH server which took them; see ``LabCluster/heal(within:at:)``.
+    /// The file that lists logins that outlived their SSH server; see ``LabCluster/heal(within:at:)``.
     var orphans: String { "\(self.run)/orphans" }
 
     func daemon(_ service: Service) -> String { "\(self.services)/\(service.rawValue)" }
@@ -76,7 +76,7 @@ struct HostLayout: Hashable, Sendable {
     func pidFile(_ service: Service) -> String { "\(self.run)/\(service.rawValue).pid" }
 }
 
-/// What the service command of a host can start and stop.
+/// A service that a host's service command can start and stop.
 package enum Service: String, Hashable, Sendable, CaseIterable, Codable {
     case zookeeper
     case kafka

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The text of `bin/service`, and of the daemons' scripts that it runs.
+/// Generates `bin/service` and the daemon scripts that it runs.
 ///
-/// It is the one way in which anything in the lab is started: by `selfheal lab up`, by a runbook over SSH, and by a
-/// person. So what a runbook practises is what really happens.
+/// Everything in the lab is started through this command, whether by `selfheal lab up`, by a runbook over SSH or by a
+/// user. A runbook therefore exercises the real start path.
 enum ServiceCommand {
-    /// How long a daemon may take to end by itself before it is killed, in tenths of a second.
+    /// The time that a daemon has to exit before it is killed, in tenths of a second.
     static let graceTenths = 50
     /// The same for a real Kafka server: systemd's default of 90 seconds.
     static let kafkaGraceTenths = 900
@@ -134,7 +134,7 @@ enum ServiceCommand {
         """#
     }
 
-    /// A script that becomes the daemon: `check` says whether it could, `run` does.
+    /// Returns a daemon script, in which `check` tests the prerequisites and `run` executes the daemon.
     static func daemon(
         title: String,
         needs: [(path: String, package: String)],

@@ -6,10 +6,10 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Values of expressions as other programs read and write them: `{"type": "int", "value": "1"}`.
+/// Converts expression values to and from typed JSON, such as `{"type": "int", "value": "1"}`.
 ///
-/// Whole numbers are texts, because JSON's numbers lose digits; maps are lists of keys and values, because
-/// JSON's names are texts.
+/// Integers are strings because JSON numbers lose digits. Maps are lists of keys and values because JSON names must be
+/// strings.
 enum CELExchange {
     struct ParseError: Error {
         let message: String
@@ -41,7 +41,7 @@ enum CELExchange {
                 )
             )
         case .optional(let content): self.typed("optional", content.map { self.json($0) } ?? .null)
-        // Nothing that can be bound here is a record or unknown.
+        // Values bound here are never records or unknown.
         case .record, .unknown, .partialList, .interval: self.typed(value.typeName, .string(value.text))
         }
     }
@@ -71,7 +71,9 @@ enum CELExchange {
         "type", "optional", "google.protobuf.Timestamp", "google.protobuf.Duration",
     ]
 
-    /// A mapping of exactly a known type and a value is typed; anything else is plain.
+    /// Reads a value.
+    ///
+    /// A mapping with exactly a known `type` and a `value` is typed, and anything else is plain.
     private static func value(_ node: YAMLNode) throws(ParseError) -> CELValue {
         switch node.kind {
         case .scalar(let scalar):
@@ -79,7 +81,7 @@ enum CELExchange {
             case .null: return .null
             case .bool(let value): return .bool(value)
             case .int(let value): return .int(value)
-            // A whole number that fits into no int is one all the same.
+            // An integer beyond the `int` range may still be a `uint`.
             case .double(let value): return UInt64(scalar.text).map { .uint($0) } ?? .double(value)
             case .string(let value): return .string(value)
             }

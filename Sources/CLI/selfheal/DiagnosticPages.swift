@@ -4,7 +4,7 @@
 import CPages
 import RunbookSource
 
-/// The pages about diagnostics, as they lie in `docs/diagnostics`; they are in the program itself.
+/// The diagnostic pages from `docs/diagnostics`, embedded in the binary.
 enum DiagnosticPages {
     private static let all: [Diagnostic.Code: String] = {
         var count = 0

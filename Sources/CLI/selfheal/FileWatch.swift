@@ -8,19 +8,22 @@ import ProjectFiles
 
 /// Waits for files to change.
 ///
-/// It watches their folders: editors write a new file and rename it over the old one, after which a watch of the old one sees nothing.
+/// It watches the parent directories. Editors write a new file and rename it over the old one, after which a watch on
+/// the old file receives no events.
 struct FileWatch {
     private let descriptor: Int32
     private let ending: String?
-    /// The files in each watched folder, by the folder's number.
+    /// The files in each watched directory, by watch descriptor.
     private var files: [Int32: [String]] = [:]
 
-    /// Editors write a file in several steps; what comes within this time is one change.
+    /// The debounce interval.
+    ///
+    /// Editors write a file in several steps, and events within this interval count as one change.
     private static let settlingMilliseconds: Int32 = 50
-    /// A file that changes all the time is still looked at.
+    /// The limit on debounce rounds, so that a file that changes constantly is still reported.
     private static let roundLimit = 20
 
-    /// Files with the ending count, too, that come to lie beside these.
+    /// Creates a watch on the files and on new files with the suffix `ending` in the same directories.
     init(_ files: [String], andNewOnesEndingIn ending: String? = nil) throws {
         self.ending = ending
         self.descriptor = inotify_init1(Int32(IN_CLOEXEC))
@@ -42,7 +45,7 @@ struct FileWatch {
         }
     }
 
-    /// Waits until files have changed, and returns them.
+    /// Waits until files change, and returns their paths.
     @discardableResult
     func nextChange() throws -> Set<String> {
         while true {
@@ -57,7 +60,7 @@ struct FileWatch {
         }
     }
 
-    /// Waits for events, and returns the files of ours that they are about.
+    /// Waits for events, and returns the watched files that they refer to.
     private func read() throws -> Set<String> {
         var buffer = [UInt8](repeating: 0, count: 64 * 1024)
         let count = buffer.withUnsafeMutableBytes { Glibc.read(self.descriptor, $0.baseAddress, $0.count) }

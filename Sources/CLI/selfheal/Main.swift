@@ -4,7 +4,7 @@
 import ArgumentParser
 import RunbookSource
 
-/// Parses the command line, and ends with our own exit status instead of the parser's.
+/// Parses the command line, and exits with Selfheal's exit statuses instead of the parser's.
 @main
 enum Main {
     static func main() async {
@@ -29,7 +29,7 @@ enum Main {
         }
     }
 
-    /// The parser says of a word that is no command only that it did not expect it.
+    /// Returns a message for an unknown subcommand, which the parser would report only as an unexpected argument.
     private static func unknownCommand(_ words: [String]) -> String? {
         var level: any ParsableCommand.Type = Selfheal.self
         var path = "selfheal"

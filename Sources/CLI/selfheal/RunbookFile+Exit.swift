@@ -13,7 +13,9 @@ extension RunbookFile {
         self.isUnreadable ? .askedWrongly : .answerIsNo
     }
 
-    /// The plan, or the diagnostics on standard error and exit status 1; where an answer in JSON is expected, they are that.
+    /// Loads a plan, or prints the diagnostics and exits with status 1.
+    ///
+    /// They go to standard error, or are the JSON output.
     static func loadOrExit(_ path: String, _ format: OutputFormat = .text) throws -> Plan {
         let loaded = self.load(path)
         guard let plan = loaded.plan else {

@@ -3,12 +3,14 @@
 
 import ProjectFiles
 
-/// Files that come with the program: pages and schemas, as they lie in the repository.
+/// Locates the pages and schemas that ship with the program, in the same layout as in the repository.
 ///
-/// They are found beside the program: in `share/selfheal` of where it is installed, or in the checkout it was built in. `SELFHEAL_SHARE`
-/// names another folder.
+/// They are found relative to the binary: in `share/selfheal` under the installation prefix, or in the checkout that it
+/// was built in. `SELFHEAL_SHARE` overrides the directory.
 enum SharedFiles {
-    /// A build folder is a few levels below the checkout.
+    /// The number of parent directories to search.
+    ///
+    /// A build directory is a few levels below the checkout.
     private static let levels = 6
 
     static func read(_ path: String) -> [UInt8]? {
@@ -20,7 +22,7 @@ enum SharedFiles {
         return nil
     }
 
-    /// A folder of that name where the program is called, else the one that comes with it.
+    /// Returns the directory with this path in the working directory, or else the one that ships with the program.
     static func folder(_ path: String) -> String {
         ([path] + self.folders.map { "\($0)/\(path)" }).first { !TestFiles.names(in: $0).isEmpty } ?? path
     }

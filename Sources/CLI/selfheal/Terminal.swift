@@ -5,18 +5,24 @@ import ArgumentParser
 import Glibc
 import Synchronization
 
-/// What people and programs see of us: data goes to standard output, talk to standard error.
+/// Terminal input and output.
+///
+/// Data goes to standard output, and messages go to standard error.
 enum Terminal {
     static var isInteractive: Bool {
         isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1
     }
 
-    /// Colour only on a terminal, never against `NO_COLOR`, never as the only carrier of a meaning.
+    /// Returns whether to use colour, which requires a terminal and no `NO_COLOR`.
+    ///
+    /// Colour must never be the only indicator of meaning.
     static func usesColour(on descriptor: Int32) -> Bool {
         isatty(descriptor) == 1 && getenv("NO_COLOR") == nil && getenv("TERM").map { String(cString: $0) } != "dumb"
     }
 
-    /// How many columns there are; a pipe has as many as a wide terminal.
+    /// Returns the number of columns.
+    ///
+    /// A pipe is treated as a wide terminal.
     static func width(of descriptor: Int32) -> Int {
         var size = winsize()
         guard ioctl(descriptor, UInt(TIOCGWINSZ), &size) == 0, size.ws_col > 0 else {
@@ -25,17 +31,19 @@ enum Terminal {
         return max(40, Int(size.ws_col))
     }
 
-    /// Where messages are broken; nothing for what is no terminal.
+    /// Returns the column at which to wrap messages, or `nil` if the descriptor is not a terminal.
     static func breakingWidth(of descriptor: Int32) -> Int? {
         isatty(descriptor) == 1 ? self.width(of: descriptor) : nil
     }
 
-    /// Data that someone may pipe.
+    /// Writes data to standard output.
     static func output(_ text: String) {
         self.write(text + "\n", to: STDOUT_FILENO)
     }
 
-    /// Talk to the person at the terminal; a question that stands there is written again below.
+    /// Writes a message to standard error.
+    ///
+    /// An active prompt is printed again below it.
     static func say(_ text: String) {
         let question = self.question.withLock { $0 }
         let cleared = question.isEmpty ? "" : "\r\u{1B}[K"
@@ -44,7 +52,9 @@ enum Terminal {
 
     private static let question = Mutex("")
 
-    /// Asks the person at the terminal; the answer is read elsewhere.
+    /// Shows a prompt.
+    ///
+    /// The caller reads the answer.
     static func prompt(_ text: String) {
         self.question.withLock { $0 = text }
         self.write(text, to: STDERR_FILENO)
@@ -74,7 +84,7 @@ enum Terminal {
         while !bytes.isEmpty {
             let count = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: bytes).baseAddress, bytes.count)
             guard count > 0 else {
-                // A reader that went away (`| head`) is no mistake of ours.
+                // A closed pipe (`| head`) is not an error.
                 if count < 0, errno == EINTR { continue }
                 return
             }
@@ -83,7 +93,7 @@ enum Terminal {
     }
 }
 
-/// Exit status: fine, the answer is no, asked wrongly, we failed.
+/// The exit statuses: success, negative result, usage error and internal failure.
 extension ExitCode {
     static let answerIsNo = ExitCode(1)
     static let askedWrongly = ExitCode(2)

@@ -5,87 +5,96 @@ package import KeyTables
 package import RunPlan
 package import RunVocabulary
 
-/// How a cluster is watched, and the limits that no runbook can switch off.
+/// The monitoring settings, and the limits that runbooks cannot disable.
 package struct MonitorSettings: Hashable, Settings {
-    /// Each node is looked at once in this time.
+    /// The probe interval of each node.
     package var every = Milliseconds.seconds(10)
-    /// How long a look may take.
+    /// The probe timeout.
     package var timeout = Milliseconds.seconds(3)
-    /// How long one may take where a node is slower than usual; the same for all if nothing.
+    /// The upper bound of the adaptive timeout for slow nodes, or `nil` to use `timeout` for all nodes.
     package var longestTimeout: Milliseconds?
-    /// How many looks in a row it takes to change one's mind.
+    /// The number of consecutive probe results needed to change a node's health (hysteresis).
     package var downAfter = 2
     package var upAfter = 2
-    /// How many looks may be under way at once.
+    /// The maximum number of concurrent probes.
     package var width = 256
 
-    /// Who is asked before a triggered run begins, where somebody must be.
+    /// The approvers of triggered runs that need approval to start.
     package var askFrom: [Approver] = []
     package var askFor = Milliseconds.minutes(30)
-    /// Who is told what the watch decides.
+    /// The channels that are notified of the daemon's decisions.
     package var channels: [String] = []
 
-    /// Between the end of a triggered run and the next of the same runbook, unless its trigger says otherwise.
+    /// The default time from the end of a triggered run to the next run of the same runbook.
     package var cooldown = Milliseconds.minutes(10)
-    /// What no trigger can go below.
+    /// The minimum cooldown, which triggers cannot override.
     package var leastCooldown = Milliseconds.zero
-    /// Triggered runs under way at once; those that wait for people do not count.
+    /// The maximum number of concurrent triggered runs.
+    ///
+    /// Runs that wait for approval do not count.
     package var concurrentRuns = 2
-    /// Above this share of a runbook's nodes being down, in percent, only one that says `mass_failure: true` may begin, and only if people agree.
+    /// The percentage of down nodes above which only a runbook with `mass_failure: true` may start, and only with
+    /// approval.
     package var panicThreshold = 40
 
-    /// All triggered runs together: no more of them begin within the window.
+    /// The maximum number of triggered runs, of all runbooks, that may start within `limitWindow`.
     package var limit = 20
     package var limitWindow = Milliseconds.minutes(60)
 
-    // The brake on healing the same again and again.
+    // The circuit breaker against healing the same failure repeatedly.
     package var brakeWindow = Milliseconds.minutes(60)
-    /// So many triggered runs within the window, and people are asked before the next.
+    /// The number of triggered runs within the window after which the next one needs approval.
     package var startsBeforeAsking = 1
-    /// So many, and none begins any more until the window has passed.
+    /// The number of triggered runs within the window after which further starts are refused.
     package var startsBeforeRefusing = 2
-    /// So many runs in a row that did not heal, whatever each was about, and the next waits.
+    /// The number of consecutive runs that failed to heal, on any subject, after which the next one is deferred.
     package var failuresBeforeHolding = 3
 
     // A node whose health changes more often than this within the window counts as unknown until it is steady.
     package var flapChanges = 5
     package var flapWindow = Milliseconds.minutes(15)
 
-    /// When a heal that can wait does so because of the cluster's load; never unless it is said.
+    /// The rule that defers non-urgent healing under load, or `nil` for none.
     package var load: LoadRule?
     package var touch = BlastRadiusLimits()
     package var maintenance: [MaintenanceWindow] = []
-    /// How often people are told that somebody still watches; never unless it is said.
+    /// The interval of heartbeat notifications, or `nil` for none.
     package var heartbeat: Milliseconds?
     /// A waiting alert expires when its sender has not repeated it for this long.
     package var alertExpiry = Milliseconds.minutes(30)
-    /// Which runs are forgotten; none unless it is said.
+    /// The retention policy.
+    ///
+    /// By default no runs are pruned.
     package var retention = Retention()
 
     package init() {}
 
-    /// What was seen longer ago than this says nothing any more.
+    /// The age at which facts become stale.
     package var staleAfter: Milliseconds {
         self.every * 3 + self.timeout
     }
 
-    /// What no configuration can raise the limits above.
+    /// The upper bound of the configurable limits.
     package static let limitCeiling = 1_000
-    /// Alerts that wait to be acted upon; whoever sends more is told to come again.
+    /// The maximum number of waiting alerts.
+    ///
+    /// Senders of further alerts are asked to retry.
     package static let alertLimit = 10_000
-    /// So many more may wait for runbooks that have few.
+    /// Additional queue capacity for runbooks with few waiting alerts.
     package static let alertReserve = 1_000
 
-    /// Messages within ``tellWindow``; what is more is counted, and said with the next one.
+    /// The maximum number of notifications within ``tellWindow``.
+    ///
+    /// Further ones are counted, and the count is added to the next one.
     package static let tellLimit = 20
     package static let tellWindow = Milliseconds.minutes(10)
 }
 
-/// How long runs are kept that have ended.
+/// The retention policy for ended runs.
 package struct Retention: Hashable, Sendable {
-    /// Longer, and a run is forgotten.
+    /// The age above which a run is pruned.
     package var age: Milliseconds?
-    /// More, and the oldest is forgotten.
+    /// The number of runs above which the oldest is pruned.
     package var runs: Int?
 
     package init(age: Milliseconds? = nil, runs: Int? = nil) {
@@ -93,16 +102,18 @@ package struct Retention: Hashable, Sendable {
         self.runs = runs
     }
 
-    /// A run is kept for so long whatever is said: cool-downs, limits, alerts and receipts on hosts count on it.
+    /// The minimum retention.
+    ///
+    /// Cooldowns, limits, alerts and receipts on hosts depend on it.
     package static let least = Milliseconds.minutes(7 * 24 * 60)
-    /// The fewest runs that can be kept, and the most.
+    /// The allowed values of `runs`.
     package static let runRange = 10...1_000_000
 
     package var isAnything: Bool {
         self.age != nil || self.runs != nil
     }
 
-    /// In words: `older than 90d, or beyond the newest 1000`.
+    /// A description such as `older than 90d, or beyond the newest 1000`.
     package var text: String {
         [self.age.map { "older than \($0)" }, self.runs.map { "beyond the newest \($0)" }].compactMap { $0 }
             .joined(separator: ", or ")

@@ -4,19 +4,19 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What the world should do next for a run.
+/// An effect that the driver executes for a run.
 ///
-/// Effects follow from events, so they are never journaled; after a crash, replay and a `resumed` event bring the open ones
-/// back.
+/// Effects are derived from events and are never journaled. After a crash, replay and a `resumed` event restore the
+/// pending ones.
 package enum RunEffect: Hashable, Sendable {
-    /// Find out the facts of these nodes, each with the probe of its monitor; answered by `observed`.
+    /// Probe these nodes with their monitors, and reply with `observed`.
     case observe(RequestID, nodes: [NodeName])
     indirect case probe(RequestID, ProbeRequest)
-    /// Changes the world: bracketed by `began` and `ended`.
+    /// Execute an action, bracketed by `began` and `ended` events.
     indirect case act(Action)
-    /// A command that began in an earlier life: find out what became of it; answered by `ended`.
+    /// Find the outcome of a command that began before an engine restart, and reply with `ended`.
     indirect case inquire(Action)
-    /// End the command and everything it started in its session; answered by the `ended` of the act.
+    /// Stop the command and its whole session, and reply with the action's `ended`.
     case stop(EffectID)
     indirect case openGate(Gate)
     case closeGate(StepKey)
@@ -25,7 +25,7 @@ package enum RunEffect: Hashable, Sendable {
     case finish(RunOutcome, reason: String)
 }
 
-/// A probe with everything in it resolved.
+/// A fully resolved probe request.
 package struct ProbeRequest: Hashable, Sendable {
     package enum Question: Hashable, Sendable {
         case tcp(port: String)
@@ -37,9 +37,9 @@ package struct ProbeRequest: Hashable, Sendable {
     }
 
     package var question: Question
-    /// Empty when the engine itself asks.
+    /// Empty if the engine itself probes.
     package var targets: [NodeName]
-    /// For each target.
+    /// The timeout for each target.
     package var timeout: Milliseconds
     /// Overrides the targets' default `become`.
     package var become: BecomeChoice?
@@ -51,7 +51,7 @@ package struct ProbeRequest: Hashable, Sendable {
     }
 }
 
-/// One sending of one command.
+/// One attempt of one command.
 package struct Action: Hashable, Sendable {
     package enum Command: Hashable, Sendable {
         case arguments([String])
@@ -63,14 +63,14 @@ package struct Action: Hashable, Sendable {
     package struct Variable: Hashable, Sendable {
         package enum Piece: Hashable, Sendable {
             case literal(String)
-            /// What is known only where the act is sent.
+            /// A secret, which is resolved only when the action is sent.
             case secret(name: String)
         }
 
         package var name: String
-        /// As it may be shown: `<secret>` stands for each secret in it.
+        /// The displayable value, with `<secret>` in place of each secret.
         package var value: String
-        /// Empty when there is no secret in it, and `value` is what is sent.
+        /// Empty if there is no secret, in which case `value` is sent.
         package var pieces: [Piece]
 
         package init(name: String, value: String, pieces: [Piece] = []) {
@@ -104,22 +104,22 @@ package struct Action: Hashable, Sendable {
 
     package var effect: EffectID
     package var step: StepKey
-    /// Nothing for the engine's own machine.
+    /// `nil` for the engine's own machine.
     package var target: NodeName?
-    /// Counted from one.
+    /// The number, starting at one.
     package var attempt: Int
     package var command: Command
-    /// What a reader would call it: `start zookeeper`.
+    /// A short description, such as `start zookeeper`.
     package var summary: String
     package var effectClass: EffectClass
     package var repeating: RepeatPolicy
     package var timeout: Milliseconds
     package var setting: Setting
-    /// How many bytes of each stream are kept.
+    /// The number of bytes kept of each stream.
     package var outputLimit: Int
-    /// Whether secrets were put into it; only where it is sent.
+    /// Whether secrets were substituted into it, which happens only when it is sent.
     package var holdsSecrets = false
-    /// When the machine asked for it: it cannot have begun before.
+    /// The time at which the machine requested it, which is a lower bound on its start.
     package var askedAt: Instant
 
     package init(
@@ -151,7 +151,7 @@ package struct Action: Hashable, Sendable {
     }
 }
 
-/// A question to people, as they must see it.
+/// An approval request, as approvers see it.
 package struct Gate: Hashable, Sendable {
     package var step: StepKey
     package var title: String
@@ -160,9 +160,11 @@ package struct Gate: Hashable, Sendable {
     package var needed: Int
     package var deadline: Instant
     package var channels: [String]
-    /// What a vote must quote: digest of the binding, the step, the message, and the nodes that are touched behind the gate.
+    /// The digest that a vote must quote.
+    ///
+    /// It covers the binding, the step, the message and the nodes affected after the gate.
     package var digest: String
-    /// What people agree to have touched.
+    /// The actions and nodes that the approval covers.
     var touches: [ApprovalScope.Touch]
 }
 
@@ -185,7 +187,7 @@ package struct Notice: Hashable, Sendable {
     }
 }
 
-/// What an operator may want to know and nothing has to act upon: why something was skipped, refused, retried or ignored.
+/// An informational note for operators, such as the reason that something was skipped, refused, retried or ignored.
 package enum RunNote: Hashable, Sendable {
     case entered(StepKey, verb: String, title: String?)
     case left(StepKey, Outcome, reason: String?)
@@ -200,7 +202,7 @@ package enum RunNote: Hashable, Sendable {
     indirect case ignored(Ignored)
 }
 
-/// Input that was legal and changed nothing: people click twice, timers race with answers, daemons replay.
+/// A valid input that changed nothing, such as a repeated vote, a timer that lost a race, or a replayed event.
 package enum Ignored: Hashable, Sendable {
     case alreadyEnded
     case notWaitedFor(String)

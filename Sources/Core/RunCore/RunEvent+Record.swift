@@ -4,9 +4,10 @@
 import RunPlan
 package import RunVocabulary
 
-/// An event as the journal keeps it.
+/// An event in its journal format.
 ///
-/// Kinds and field names are spelled out here and are never changed or reused: a journal outlives the engine that wrote it.
+/// Kinds and field names are explicit and are never changed or reused, because journals outlive the engine version that
+/// wrote them.
 package struct EventRecord: Hashable, Sendable {
     package var kind: String
     package var at: Instant
@@ -133,11 +134,11 @@ extension RunEvent {
         writer.endArray()
     }
 
-    // MARK: Reading
+    // MARK: Decoding
 
-    /// Reads an event back.
+    /// Decodes an event.
     ///
-    /// - Throws: ``ReplayError`` when the kind is not known or the body is not what this kind has.
+    /// - Throws: ``ReplayError`` if the kind is unknown or the body does not match it.
     package init(_ record: EventRecord) throws(ReplayError) {
         guard let kind = Kind(rawValue: record.kind) else {
             throw ReplayError("this version does not support the event kind '\(record.kind)'")
@@ -285,7 +286,7 @@ extension CommandReport {
         case "stopped": ending = .stopped
         case "not_sent": ending = .notSent(reason: try reader.text("reason"))
         case "in_doubt":
-            // Records of older engines do not say: the worse is taken for true.
+            // Older engines omit this field, so assume the worst.
             let mayStillRun = reader.body["may_still_run"]?.boolValue ?? true
             ending = .inDoubt(reason: try reader.text("reason"), mayStillRun: mayStillRun)
         case let other: throw ReplayError("unknown command ending '\(other)'")
@@ -402,7 +403,9 @@ extension Fact {
         }
     }
 
-    /// What JSON cannot say as a number is the text that the writer makes of it.
+    /// Decodes a double.
+    ///
+    /// Values that JSON cannot represent as numbers are stored as strings.
     fileprivate static func double(_ json: JSON) -> Double? {
         switch json.stringValue {
         case "NaN": .nan

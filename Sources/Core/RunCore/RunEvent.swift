@@ -4,15 +4,15 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What the world told a run.
+/// An input to a run.
 ///
-/// Every event is durable before it is handled, and handling the same events in the same order gives the same state and the
-/// same effects. Time, answers of people and results of probes are all in here; the machine has no other source of them.
+/// Every event is durable before it is handled, and the same events in the same order produce the same state and
+/// effects. Time, votes and probe results reach the machine only as events.
 package enum RunEvent: Hashable, Sendable {
     case started(at: Instant)
-    /// The run was not begun: something that it needs was not to be had.
+    /// The run did not start, because a prerequisite was unavailable.
     case refused(reason: String, at: Instant)
-    /// An engine took the run up again after the one before it ended.
+    /// An engine resumed the run after the previous engine exited.
     case resumed(at: Instant)
     /// Facts about nodes, asked for with ``RunEffect/observe(_:nodes:)``.
     case observed(RequestID, reports: [ProbeReport], at: Instant)
@@ -24,9 +24,11 @@ package enum RunEvent: Hashable, Sendable {
     case told(NoticeID, deliveries: [Delivery], at: Instant)
     case clockReached(at: Instant)
     case cancelRequested(by: PersonName, because: String, at: Instant)
-    /// A person decided what is in doubt.
+    /// An operator resolved a command in doubt.
     case settled(StepKey, Settlement, at: Instant)
-    /// What the run was started for is over; the run goes on, and people can see it.
+    /// The run's trigger has resolved.
+    ///
+    /// The run continues, and the event is shown to operators.
     case triggerCleared(what: String, at: Instant)
 
     package var moment: Instant {
@@ -40,7 +42,7 @@ package enum RunEvent: Hashable, Sendable {
         }
     }
 
-    /// The one command whose beginning or end it is, if it is either.
+    /// The command that this event begins or ends, if any.
     var effect: EffectID? {
         switch self {
         case .began(let effect, _), .ended(let effect, _, _): effect
@@ -51,11 +53,13 @@ package enum RunEvent: Hashable, Sendable {
     }
 }
 
-/// What was seen of one target.
+/// The probe result for one target.
 package struct ProbeReport: Hashable, Sendable {
-    /// Nothing when the engine itself asked.
+    /// `nil` if the engine itself probed.
     package var target: NodeName?
-    /// By the field names of the probe's result type; what is missing is unknown.
+    /// The facts by the field names of the probe's result type.
+    ///
+    /// Missing fields are unknown.
     package var facts: [String: Fact]
 
     package init(target: NodeName?, facts: [String: Fact]) {
@@ -64,25 +68,25 @@ package struct ProbeReport: Hashable, Sendable {
     }
 }
 
-/// How one sending of a command came out.
+/// The result of one attempt of a command.
 package struct CommandReport: Hashable, Sendable {
     package enum Ending: Hashable, Sendable {
         case exited(status: Int)
         case signalled(name: String)
-        /// The time was up, and the command is confirmed to be gone.
+        /// The command timed out and is confirmed to have exited.
         case timedOut
         /// It was stopped on request, and is confirmed to be gone.
         case stopped
-        /// Not a byte of it ran, and it never will.
+        /// The command did not run and never will.
         case notSent(reason: String)
-        /// It may or may not have happened.
+        /// The command may or may not have run.
         ///
-        /// *May still run*: nothing rules out that it is running, or may yet begin. To see no trace of it is no proof then.
+        /// `mayStillRun` means that it may be running or may still start, so seeing no effect proves nothing.
         case inDoubt(reason: String, mayStillRun: Bool = true)
     }
 
     package var ending: Ending
-    /// The beginning and the end of what it printed, at most the act's limit of each.
+    /// The start and end of the output, within the action's limit.
     package var standardOutput: String
     package var standardError: String
     package var isOutputCut: Bool
@@ -111,10 +115,12 @@ package struct Vote: Hashable, Sendable {
     }
 
     package var person: PersonName
-    /// The roles the person had when voting.
+    /// The voter's roles at the time of the vote.
     package var roles: [String]
     package var decision: Decision
-    /// What the person saw: a vote for another digest does not count.
+    /// The digest that the voter saw.
+    ///
+    /// A vote for another digest does not count.
     package var digest: String
     package var comment: String
 
@@ -141,7 +147,9 @@ package struct Settlement: Hashable, Sendable {
     }
 }
 
-/// One notice of one run; telling twice uses the same id, so that a receiver can recognise it.
+/// Identifies one notice of one run.
+///
+/// A resend uses the same id, so that receivers can deduplicate it.
 package struct NoticeID: Name {
     package let text: String
 
@@ -159,7 +167,7 @@ package struct NoticeID: Name {
 
 package struct Delivery: Hashable, Sendable {
     package var channel: String
-    /// Nothing when it was delivered.
+    /// `nil` if it was delivered.
     package var failure: String?
     /// The recipients that were refused although the channel delivered to others.
     package var warning: String?
@@ -177,7 +185,7 @@ package struct Delivery: Hashable, Sendable {
 }
 
 extension CommandReport {
-    /// Not a byte of it ran, and none ever will.
+    /// Whether the command did not run and never will.
     package var wasNeverSent: Bool {
         if case .notSent = self.ending { true } else { false }
     }

@@ -4,15 +4,15 @@
 package import RunPlan
 package import RunVocabulary
 
-/// Decides everything about one run.
+/// The state machine that makes every decision for one run.
 ///
 /// ```
-///     ready ──started──▶ walking the runbook ──▶ over
+///     ready ──started──▶ running the runbook ──▶ over
 ///       └ refused ────────────────────────────────▲
 /// ```
 ///
-/// The daemon, the foreground run, the simulator, recovery and replay all drive this one value. It reads no clock and draws no random
-/// number: both arrive inside events. Between two events the driver looks at ``wakeAt`` to know when to send `clockReached`.
+/// The daemon, foreground runs, the simulator, recovery and replay all drive this value. It reads no clock and uses no
+/// randomness, because both arrive in events. After each event, the driver reads ``wakeAt`` to schedule `clockReached`.
 package struct RunMachine: Hashable, Sendable {
     private enum Stage: Hashable, Sendable {
         case ready
@@ -23,7 +23,9 @@ package struct RunMachine: Hashable, Sendable {
     private var context: RunContext
     private var stage: Stage = .ready
 
-    /// The digest of the binding may be given where it is known or does not matter; else it is worked out when the first gate opens.
+    /// Creates a machine.
+    ///
+    /// Pass `digest` if it is known or irrelevant. Otherwise it is computed when the first gate opens.
     package init(binding: RunBinding, digest: String? = nil) {
         self.context = RunContext(binding: binding, digest: digest)
     }
@@ -32,7 +34,7 @@ package struct RunMachine: Hashable, Sendable {
         self.context.binding
     }
 
-    /// How the run came out, once it is over.
+    /// The run's outcome, once it has ended.
     package var outcome: RunOutcome? {
         if case .over(let outcome) = self.stage { outcome } else { nil }
     }
@@ -55,11 +57,11 @@ package struct RunMachine: Hashable, Sendable {
         return moments.min()
     }
 
-    /// Takes one event and says what should be done.
+    /// Handles one event and returns the effects to execute.
     ///
-    /// - Throws: ``ReplayError`` when history says that the event cannot be; the run stops, the daemon does not.
+    /// - Throws: ``ReplayError`` if the event contradicts the run's history. This stops the run but not the daemon.
     package mutating func handle(_ event: RunEvent) throws(ReplayError) -> [RunEffect] {
-        // Wall clocks are set back now and then; the run's own time then stands still until they catch up.
+        // If the wall clock is set back, the run's time stands still until the clock catches up.
         self.context.now = max(self.context.now, event.moment)
         switch (self.stage, event) {
         case (.ready, .started):
@@ -79,7 +81,7 @@ package struct RunMachine: Hashable, Sendable {
             throw ReplayError("the run was started twice")
         case (.walking, .cancelRequested(let person, let because, _)):
             self.cancel(by: person, because: because)
-        // For the record: whether it matters is for the run's own looks, and for people.
+        // This is informational. The run's own probes, or an operator, decide whether it matters.
         case (.walking, .triggerCleared): break
         case (.walking, .resumed):
             self.move { runbook, context in runbook.resume(&context) }
@@ -88,13 +90,13 @@ package struct RunMachine: Hashable, Sendable {
             self.move { runbook, context in runbook.handle(event, &context) }
         }
         while self.context.hasFreeTurn() {
-            // Whoever waited for a command to be over may stand before it in order, and has not heard of it.
+            // A lane that waited for a command to end may precede it in order, and so has missed the event.
             self.move { $0.handle(.clockReached(at: $1.now), &$1) }
         }
         return self.context.takeEffects()
     }
 
-    /// Calls `body` with every step that is under way, loops before what they hold.
+    /// Calls `body` with every running step, outer steps first.
     private func visit(_ body: (StepMachine) -> Void) {
         if case .walking(let runbook) = self.stage {
             runbook.visit(body)
@@ -113,7 +115,7 @@ package struct RunMachine: Hashable, Sendable {
         guard case .walking(var runbook) = self.stage else {
             return
         }
-        // Let go of it, so that it is changed in place.
+        // Release the reference, so that the machine is mutated in place.
         self.stage = .ready
         self.context.makeRoomForScopes()
         let ending = body(&runbook, &self.context)
@@ -148,7 +150,9 @@ package struct RunMachine: Hashable, Sendable {
         self.move { runbook, context in runbook.cancel(because: reason, &context) }
     }
 
-    /// Nothing follows from it any more but that it is known.
+    /// Records the resolution of a doubt after the run has ended.
+    ///
+    /// It has no further effect.
     private mutating func settleWhatIsLeft(_ key: StepKey, _ settlement: Settlement) {
         let left = self.context.leftInDoubt.filter { doubt in
             doubt.step == key && (settlement.target == nil || doubt.target == settlement.target)
@@ -162,7 +166,7 @@ package struct RunMachine: Hashable, Sendable {
         }
     }
 
-    /// Says why a vote or a decision found nobody waiting for it.
+    /// Notes why a vote or resolution had no step waiting for it.
     private mutating func refuseStray(_ event: RunEvent) {
         switch event {
         case .voted(let key, let vote, _):
@@ -185,7 +189,7 @@ package struct RunMachine: Hashable, Sendable {
     }
 }
 
-// MARK: - What an operator can ask
+// MARK: - Operator queries
 
 extension RunMachine {
     package struct Doubt: Hashable, Sendable {
@@ -194,7 +198,7 @@ extension RunMachine {
         package let reason: String
     }
 
-    /// The gates that wait for people.
+    /// The gates that wait for approval.
     package var openGates: [ApprovalGate] {
         var gates: [ApprovalGate] = []
         self.visit { step in
@@ -205,12 +209,14 @@ extension RunMachine {
         return gates
     }
 
-    /// What was in doubt when the run ended and has not been settled since; nothing while it goes on, or when it came out well.
+    /// The unresolved doubts of an ended run.
+    ///
+    /// Empty while it is running or if it succeeded.
     package var leftInDoubt: [Doubt] {
         if case .over = self.stage { self.context.leftInDoubt } else { [] }
     }
 
-    /// What only a person can decide.
+    /// The doubts that only an operator can resolve.
     package var doubts: [Doubt] {
         var doubts: [Doubt] = []
         self.visit { step in
@@ -232,7 +238,7 @@ extension RunMachine {
         return acts
     }
 
-    /// The steps under way, the innermost last.
+    /// The running steps, innermost last.
     package var stepsUnderWay: [StepKey] {
         var keys: [StepKey] = []
         self.visit { keys.append($0.key) }
@@ -240,7 +246,9 @@ extension RunMachine {
     }
 }
 
-/// The journal contradicts the plan: that run stops, with the record named by whoever replays.
+/// The journal contradicts the plan.
+///
+/// The run stops, and the replaying caller names the record.
 package struct ReplayError: Error, Hashable, Sendable {
     package let message: String
 
@@ -249,7 +257,7 @@ package struct ReplayError: Error, Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension RunMachine {
     func mixState(into fingerprint: inout StateFingerprint, _ view: PlanRelevance) {
@@ -264,12 +272,16 @@ extension RunMachine {
         self.context.mix(into: &fingerprint, view, self.ahead(view))
     }
 
-    /// Whether the main list is being walked: there alone the run's deadline counts.
+    /// Whether the main list is running.
+    ///
+    /// The run's deadline applies only there.
     package var isInMain: Bool {
         if case .walking(let runbook) = self.stage { runbook.isInMain } else { false }
     }
 
-    /// Calls `body` with every step under way, for what is read and never for what is decided.
+    /// Calls `body` with every running step.
+    ///
+    /// Use it only for inspection, never for decisions.
     func eachStep(_ body: (StepMachine) -> Void) {
         self.visit(body)
     }
@@ -279,7 +291,7 @@ extension RunMachine {
         if case .walking(let runbook) = self.stage { runbook.openDeadline } else { nil }
     }
 
-    /// What can still matter to the run, and what it can still come to.
+    /// Returns the run's live state and reachable steps.
     package func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         if case .walking(let runbook) = self.stage { runbook.ahead(view) } else { view.liveAnywhere }
     }

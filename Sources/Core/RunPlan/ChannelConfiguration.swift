@@ -3,11 +3,13 @@
 
 package import RunVocabulary
 
-/// How one named channel reaches people.
+/// The configuration of one notification channel.
 package enum ChannelConfiguration: Hashable, Sendable {
     case smtp(SMTP)
     case webhook(Webhook)
-    /// An incoming webhook of Slack, or of a chat that takes the same form; it has no signing key.
+    /// A Slack or Slack-compatible incoming webhook.
+    ///
+    /// It has no signing key.
     case slack(Webhook)
     /// Appends one JSON line per notice to a file.
     case file(path: String)
@@ -53,16 +55,18 @@ package enum ChannelConfiguration: Hashable, Sendable {
         }
     }
 
-    /// Mail by way of one server.
+    /// Mail through one SMTP server.
     package struct SMTP: Hashable, Sendable {
         /// `smtp://host:port` or `smtps://host:port`.
         package var server: String
         package var requireTLS: Encryption
         package var credentials: Credentials?
-        /// An address, or `Name <address>`; so are the recipients.
+        /// An address, or `Name <address>`.
+        ///
+        /// Recipients have the same form.
         package var from: String
         package var to: [String]
-        /// A PEM file of the authorities to trust, in place of the system's.
+        /// A PEM file of certificate authorities to trust instead of the system's.
         package var trustedAuthorities: String?
         /// The name sent with EHLO; by default this machine's host name.
         package var hello: String?
@@ -92,9 +96,9 @@ package enum ChannelConfiguration: Hashable, Sendable {
 
     /// A POST of JSON to any receiver, with the notice's id as `Idempotency-Key`.
     package struct Webhook: Hashable, Sendable {
-        /// A secret as a whole, since many receivers have no other.
+        /// The URL, which is a secret because many receivers have no other authentication.
         package var url: Secret<String>
-        /// Further header lines, for a token say.
+        /// Additional headers, such as a token.
         package var headers: [Header]
         /// Signs each message; see ``MessageSignature``.
         package var signingKey: Secret<String>?

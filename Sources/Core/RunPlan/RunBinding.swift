@@ -3,10 +3,9 @@
 
 package import RunVocabulary
 
-/// A plan with everything a run of it is pinned to: parameters, inventory and who asked for it.
+/// A plan with everything that a run is pinned to: its parameters, inventory and requester.
 ///
-/// The digest of its canonical JSON is what approvals are bound to: another parameter, another target or another plan is
-/// another digest.
+/// Approvals are bound to the digest of its canonical JSON, which changes with any parameter, target or plan change.
 package struct RunBinding: Hashable, Sendable, Codable {
     /// A formula for approval digests.
     ///
@@ -18,11 +17,13 @@ package struct RunBinding: Hashable, Sendable, Codable {
     package var run: RunID
     package var plan: Plan
     package var parameters: [String: Fact]
-    /// Where the secret parameters are found; what they are is not kept.
+    /// The references of the secret parameters.
+    ///
+    /// Their values are not stored.
     package var secrets: [String: SecretReference]?
     package var inventory: Inventory
     package var requestedBy: PersonName
-    /// Whether the one who asked for the run may answer at its gates.
+    /// Whether the requester may vote at the run's gates.
     package var requesterMayApprove: Bool
     /// The formula for this run's approval digests; `nil` in runs that the first release started.
     package var digestVersion: DigestVersion?
@@ -51,7 +52,7 @@ package struct RunBinding: Hashable, Sendable, Codable {
         ContentDigest.text(of: self)
     }
 
-    /// Its canonical JSON, for whoever has that of the plan already: of two runs of one runbook little else differs.
+    /// Returns the canonical JSON, reusing the plan's encoding, which is most of it and is shared between runs.
     package func canonicalBytes(withPlan plan: [UInt8]) throws -> [UInt8] {
         let rest = Rest(
             run: self.run,
@@ -98,7 +99,9 @@ package struct RunBinding: Hashable, Sendable, Codable {
         }
     }
 
-    /// The parameters as they may be shown, sorted by name: of a secret, where it is found.
+    /// The displayable parameters, sorted by name.
+    ///
+    /// A secret is shown as its reference.
     package var shownParameters: [(name: String, text: String)] {
         let all = self.parameters.mapValues(\.text).merging((self.secrets ?? [:]).mapValues(\.text)) { first, _ in first
         }
@@ -117,12 +120,14 @@ package struct RunBinding: Hashable, Sendable, Codable {
     }
 }
 
-/// A place where a secret is found, each time that it is needed.
+/// The location of a secret, which is read each time that it is needed.
 package enum SecretReference: Hashable, Sendable {
     case environment(String)
     case file(String)
 
-    /// Reads `${NAME}` and `${file:PATH}`; anything else is the secret itself, which must not be given so.
+    /// Parses `${NAME}` or `${file:PATH}`.
+    ///
+    /// Any other text would be the secret itself, and is rejected.
     package init?(text: String) {
         guard text.hasPrefix("${"), text.hasSuffix("}") else {
             return nil
@@ -165,7 +170,7 @@ extension SecretReference: Codable {
 }
 
 extension Plan {
-    /// `sha256:…` of the canonical JSON; a digest names what a plan does, wherever its file lies.
+    /// The `sha256:…` digest of the canonical JSON, which does not depend on the file's path.
     package var digest: String {
         var copy = self
         copy.source = ""

@@ -1,11 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The names that an editor gives to files, and the paths that they stand for.
+/// Converts between an editor's document URIs and file paths.
 enum FileURI {
     private static let scheme = "file://"
 
-    /// The path of a file of this machine; a document that is none, such as one never saved, is called by its name.
+    /// Returns the path of a local file.
+    ///
+    /// Other documents, such as unsaved ones, keep their URI as their name.
     static func path(of uri: String) -> String {
         guard uri.hasPrefix(self.scheme) else {
             return uri

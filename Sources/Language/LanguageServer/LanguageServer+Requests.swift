@@ -48,7 +48,7 @@ extension LanguageServer {
         ]
     }
 
-    // MARK: Places
+    // MARK: Positions
 
     private struct Place {
         let uri: String
@@ -78,7 +78,7 @@ extension LanguageServer {
         return (place, offset)
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     private func complete(_ parameters: JSON) throws(Failure) -> JSON {
         let (place, offset) = try self.cursor(parameters)
@@ -104,7 +104,9 @@ extension LanguageServer {
         return ["isIncomplete": .bool(items.count > Self.completionLimit), "items": .array(Array(list))]
     }
 
-    /// A runbook may have ten thousand steps; nobody reads a list of them.
+    /// The maximum number of completions.
+    ///
+    /// A runbook may have ten thousand steps.
     private static let completionLimit = 1_000
 
     private func hover(_ parameters: JSON) throws(Failure) -> JSON {
@@ -204,7 +206,7 @@ extension LanguageServer {
 }
 
 extension Completion.Kind {
-    /// As the protocol numbers them.
+    /// The protocol's `CompletionItemKind` value.
     fileprivate var number: Int64 {
         switch self {
         case .key: 10

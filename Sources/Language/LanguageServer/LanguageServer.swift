@@ -6,17 +6,17 @@ package import RunbookEditor
 import RunbookLanguage
 package import RunbookSource
 
-/// Answers an editor in the Language Server Protocol, 3.17.
+/// A Language Server Protocol 3.17 server.
 ///
-/// It is a value: messages go in, messages come out, and nothing is sent. What is read, which is the runbooks that an open one calls, is read
-/// by a function that is handed in. Whatever a client sends, it answers or ignores; no message ends it but `exit`.
+/// It is a value type without I/O: it takes messages and returns messages. Called runbooks are read through an injected
+/// function. Every client message is answered or ignored, and only `exit` ends the server.
 package struct LanguageServer {
     package struct Configuration: Sendable {
         package let version: String
         package let languages: EditorLanguages
-        /// The page about a verb in Markdown.
+        /// Returns the Markdown documentation of a verb.
         package let page: @Sendable (String) -> String?
-        /// A file by its path: a runbook that is called and not open.
+        /// Reads a called runbook that is not open in the editor.
         package let read: @Sendable (String) -> SourceFile?
         /// Whether the system has a time zone of this name.
         package let knowsZone: @Sendable (String) -> Bool
@@ -45,11 +45,11 @@ package struct LanguageServer {
     struct Open {
         var document: RunbookDocument
         var version: Int64?
-        /// Whether its diagnostics have not been told since it changed.
+        /// Whether the document has changed since its diagnostics were published.
         var isUntold = true
     }
 
-    /// Answers to requests, with a code of the protocol when they fail.
+    /// An error response, with a protocol error code.
     struct Failure: Error {
         let code: Int64
         let message: String
@@ -61,10 +61,10 @@ package struct LanguageServer {
     var state = State.fresh
     var encoding = TextPositions.Encoding.utf16
     var documents: [String: Open] = [:]
-    /// The exit status, once the client has said `exit`.
+    /// The exit status, once the client has sent `exit`.
     package private(set) var exitStatus: Int32?
 
-    /// How many files an editor may have open.
+    /// The maximum number of open documents.
     private static let documentLimit = 256
 
     package init(_ configuration: Configuration) {
@@ -73,7 +73,9 @@ package struct LanguageServer {
 
     // MARK: Messages
 
-    /// Answers one message; diagnostics come from ``tellDiagnostics()``, once all that has arrived is handled.
+    /// Handles one message.
+    ///
+    /// Call ``tellDiagnostics()`` after handling all pending messages.
     package mutating func handle(_ frame: MessageFraming.Frame) -> [JSON] {
         switch frame {
         case .unreadable(let problem):
@@ -90,7 +92,7 @@ package struct LanguageServer {
     private mutating func handle(_ message: JSON) -> [JSON] {
         let id = message["id"]
         guard let method = message["method"]?.stringValue else {
-            // An answer to a question of ours: we ask none.
+            // Ignore responses, because this server sends no requests.
             if message["result"] != nil || message["error"] != nil {
                 return []
             }
@@ -166,7 +168,7 @@ package struct LanguageServer {
         self.doubtCallers(besides: uri)
     }
 
-    /// What a runbook calls may have changed; those that call none are not looked at again.
+    /// Marks the documents that call other runbooks as stale, because a callee may have changed.
     private mutating func doubtCallers(besides uri: String?) {
         for (other, open) in self.documents where other != uri && !open.document.calls.isEmpty {
             self.documents[other]?.document.edit(open.document.file)
@@ -174,7 +176,7 @@ package struct LanguageServer {
         }
     }
 
-    /// Looks at a text that has changed since it was last looked at.
+    /// Analyzes a document if it has changed.
     mutating func settle(_ uri: String) {
         guard self.documents[uri]?.document.isStale == true else {
             return
@@ -182,20 +184,20 @@ package struct LanguageServer {
         let open = self.documents.values.map { ($0.document.file.path, $0.document.file) }
         let files = Dictionary(open) { first, _ in first }
         let read = self.configuration.read
-        // What is being typed counts, saved or not.
+        // Prefer the editor's text to the saved file.
         self.documents[uri]?.document.analyze(
             loader: RunbookLoader(knowsZone: self.configuration.knowsZone) { files[$0] ?? read($0) }
         )
     }
 
-    /// How the editor calls a file.
+    /// Returns the editor's URI for a path.
     func uri(ofPath path: String) -> String {
         self.documents.first { $0.value.document.file.path == path }?.key ?? FileURI.uri(of: path)
     }
 
     // MARK: Diagnostics
 
-    /// The diagnostics of all files that have changed since the last time.
+    /// Returns the diagnostics notifications for all documents that changed since the last call.
     package mutating func tellDiagnostics() -> [JSON] {
         var messages: [JSON] = []
         for uri in self.documents.keys.sorted() {
@@ -230,7 +232,7 @@ extension LanguageServer.State {
 }
 
 extension LanguageServer {
-    /// A diagnostic as the protocol writes it.
+    /// Encodes a diagnostic for the protocol.
     func json(_ diagnostic: Diagnostic, _ positions: TextPositions) -> JSON {
         let notes = diagnostic.notes.compactMap { note -> JSON? in
             guard let span = note.span, !span.isWholeFile else {

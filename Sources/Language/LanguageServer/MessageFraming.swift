@@ -3,26 +3,30 @@
 
 package import RunVocabulary
 
-/// Cuts the bytes of a client into messages, each behind a header with its length.
+/// Splits a client's byte stream into messages by their `Content-Length` headers.
 package struct MessageFraming {
     package enum Frame: Hashable, Sendable {
         case message([UInt8])
-        /// What came is no message; reading goes on behind it.
+        /// The input is not a valid message.
+        ///
+        /// Reading continues after it.
         case unreadable(String)
     }
 
     private var buffer: [UInt8] = []
-    /// How many bytes of a message that is too long are still to come.
+    /// The number of bytes still to skip of an oversized message.
     private var skipped = 0
 
-    /// The longest message; a runbook may be four mebibytes, and JSON writes some characters as six.
+    /// The maximum message size.
+    ///
+    /// A runbook may have 4 MiB, and JSON escapes some characters as six bytes.
     package static let messageLimit = 32 << 20
-    /// The longest header.
+    /// The maximum header size.
     private static let headerLimit = 4_096
 
     package init() {}
 
-    /// Takes what has arrived, and returns what is complete.
+    /// Appends received bytes and returns the complete frames.
     package mutating func feed(_ bytes: some Sequence<UInt8>) -> [Frame] {
         self.buffer += bytes
         var frames: [Frame] = []
@@ -66,7 +70,7 @@ package struct MessageFraming {
         return .message(message)
     }
 
-    /// The empty line behind a header.
+    /// The range of the empty line that ends a header.
     private var headerEnd: Range<Int>? {
         let mark: [UInt8] = [13, 10, 13, 10]
         let limit = min(self.buffer.count, Self.headerLimit + mark.count)

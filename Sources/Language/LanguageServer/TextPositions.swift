@@ -4,7 +4,7 @@
 import RunVocabulary
 import RunbookSource
 
-/// Positions as the protocol counts them: lines and characters from 0, a character being a unit of the encoding agreed upon.
+/// Converts protocol positions, which count lines and characters from 0 in units of the negotiated encoding.
 struct TextPositions {
     enum Encoding: String {
         case utf8 = "utf-8"
@@ -14,7 +14,7 @@ struct TextPositions {
     let file: SourceFile
     let encoding: Encoding
 
-    /// The byte at a position; one outside its line or the text counts as the nearest end.
+    /// Returns the byte offset of a position, clamped to its line and to the text.
     func offset(of position: JSON?) -> Int? {
         guard let line = position?["line"]?.intValue, let character = position?["character"]?.intValue,
             line >= 0, character >= 0
@@ -57,12 +57,16 @@ struct TextPositions {
         return ["line": .int(Int64(line - 1)), "character": .int(Int64(max(character, 0)))]
     }
 
-    /// A diagnostic about the whole file stands in its first line.
+    /// Encodes a span.
+    ///
+    /// A diagnostic about the whole file is placed on its first line.
     func json(_ span: SourceSpan) -> JSON {
         ["start": self.json(span.start), "end": self.json(span.end)]
     }
 
-    /// A place in a file that is not at hand: a character beyond the first 65,536 of Unicode counts as one unit there.
+    /// Encodes a span in a file whose text is not available.
+    ///
+    /// A character outside the Basic Multilingual Plane then counts as one unit.
     static func elsewhere(_ span: SourceSpan) -> JSON {
         func json(_ position: SourcePosition) -> JSON {
             ["line": .int(Int64(max(position.line - 1, 0))), "character": .int(Int64(max(position.column - 1, 0)))]

@@ -6,14 +6,16 @@ package import RunPlan
 package import RunbookLanguage
 package import RunbookSource
 
-/// A monitor's probe and condition, checked as those of a runbook are.
+/// A monitor's probe and condition, checked like those of a runbook.
 ///
-/// Expressions see `result`, which is what the probe found, and `target`, the node, of which only what the inventory says is known.
+/// Expressions see the probe's `result`, and the `target` node with only its inventory data.
 package struct CheckedMonitor: Sendable {
     package let probe: ProbeSpecification
     package let healthy: Expression?
 
-    /// Nothing comes of a monitor with a mistake in it.
+    /// Checks a monitor.
+    ///
+    /// The result is `nil` if it has any error.
     package static func check(_ syntax: MonitorSyntax) -> (monitor: CheckedMonitor?, diagnostics: [Diagnostic]) {
         guard let kind = syntax.probe else {
             return (nil, [])

@@ -6,22 +6,25 @@ package import RunbookLanguage
 package import RunbookSource
 package import RunbookYAML
 
-/// A runbook's text with all that is known of it: the one way from a text to its diagnostics and its plan.
+/// The result of checking a runbook, and the only way to get its diagnostics and its plan.
 package struct CheckedRunbook {
     package let file: SourceFile
-    /// The tree, as far as the text is YAML.
+    /// The YAML tree, as far as the text could be parsed.
     package let root: YAMLNode?
-    /// What could be read of it, however wrong.
+    /// The syntax that could be parsed, even if it has errors.
     package let syntax: RunbookSyntax?
-    /// Everything that is wrong with it and with what it calls, in source order: one message for one mistake, without the warnings that the
-    /// author has answered.
+    /// The diagnostics of the runbook and of those that it calls, in source order.
+    ///
+    /// Each mistake is reported once, and suppressed warnings are omitted.
     package let diagnostics: [Diagnostic]
-    /// Nothing when there is an error.
+    /// `nil` if there is an error.
     package let plan: Plan?
-    /// What each step can see, when it was asked for.
+    /// The names in scope at each step, if they were requested.
     package let names: NameScopes?
 
-    /// The loader finds the runbooks that this one calls; an editor wants the ``names`` kept, and nobody else does.
+    /// Checks a document.
+    ///
+    /// `loader` finds called runbooks, and only editors need `keepsNames`.
     package init(_ document: YAMLDocument, loader: RunbookLoader = .none, keepsNames: Bool = false) {
         self.file = document.file
         self.root = document.root

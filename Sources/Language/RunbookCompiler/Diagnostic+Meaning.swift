@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Mistakes in what a runbook means: names, flow, verbs and their keys.
+/// Semantic errors in a runbook's names, control flow, verbs and keys.
 extension Diagnostic {
     private static func error(
         _ code: UInt16,
@@ -154,7 +154,9 @@ extension Diagnostic {
         )
     }
 
-    /// A name that was meant as an expression: nodes are names, and what is to be worked out stands in `${{ }}`.
+    /// Reports an expression where a node name is expected.
+    ///
+    /// A computed name needs `${{ }}`.
     static func expressionAsNode(_ text: String, at span: SourceSpan) -> Self {
         self.error(
             248,
@@ -330,7 +332,7 @@ extension Diagnostic {
         )
     }
 
-    /// A list of channels that is written out and names none.
+    /// Reports a literal list of channels that is empty.
     static func toldToNobody(_ verb: String, at span: SourceSpan) -> Self {
         self.error(
             237,
@@ -363,7 +365,7 @@ extension Diagnostic {
 }
 
 extension ExpressionSyntax {
-    /// Whether the problem is that a single word in YAML's quotes is no name: it was meant as a text.
+    /// Whether the problem is an unknown name that is a single quoted YAML word, and so was probably meant as a string.
     func isQuotedWord(_ problem: CELProblem) -> Bool {
         problem.kind == .unknownName && self.isQuoted
             && problem.range == 0..<self.text.utf8.count

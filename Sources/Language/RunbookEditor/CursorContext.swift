@@ -3,28 +3,29 @@
 
 package import RunbookSource
 
-/// Where in a runbook a cursor stands, read from the lines above it.
+/// The position of a cursor in a runbook's structure, derived from the lines above it.
 ///
-/// A file that is being typed is no YAML most of the time, so nothing is parsed here: indentation, dashes, keys and open brackets say enough.
+/// A file that is being edited is usually not valid YAML, so this uses only indentation, dashes, keys and open
+/// brackets.
 package struct CursorContext: Hashable, Sendable {
-    /// A step on the way from the root of the file to the cursor.
+    /// One component of the path from the root to the cursor.
     package enum Component: Hashable, Sendable {
         case key(String)
         case element
     }
 
-    /// The way to the value that is being typed, or to the mapping in which a key is.
+    /// The path to the value being typed, or to the mapping that contains the key being typed.
     package var path: [Component] = []
     /// Whether a key may begin here.
     package var mayBeKey = true
-    /// What is typed so far of the key or value; a block text with all its lines.
+    /// The text typed so far of the key or value, including all lines of a block scalar.
     package var typed = ""
-    /// The keys that the mapping has already, with what stands behind them on their line.
+    /// The mapping's existing keys, each with the rest of its line.
     package var siblings: [String: String] = [:]
     /// The steps around the cursor, the innermost last.
     package var steps: [String] = []
     package var isComment = false
-    /// Whether an element of a list would begin here, and its dash is not there yet.
+    /// Whether a list element would start here but has no dash yet.
     package var lacksDash = false
 
     package init(file: SourceFile, utf8Offset: Int) {
@@ -48,13 +49,13 @@ package struct CursorContext: Hashable, Sendable {
     }
 }
 
-/// Follows lines, and keeps the collections that are open.
+/// Scans lines and tracks the open collections.
 private struct ContextReader {
-    /// A mapping or a list that is open, by the column of its keys or dashes.
+    /// An open mapping or list, identified by the column of its keys or dashes.
     struct Level {
         var column: Int
         var isSequence: Bool
-        /// Behind the last colon or dash.
+        /// The key after whose colon or dash the scan is.
         var current: String?
         var keys: [String: String] = [:]
         var isFlow = false
@@ -65,13 +66,13 @@ private struct ContextReader {
     private(set) var mayBeKey = true
     private(set) var isComment = false
     private(set) var lacksDash = false
-    /// The column of the key whose block text we are in.
+    /// The column of the key whose block scalar is open.
     private var block: Int?
     private var blockText = ""
-    /// A flow collection that goes on: its brackets and what is read of it.
+    /// The state of an unclosed flow collection.
     private(set) var flow: FlowReader?
 
-    /// A hostile file may nest without end.
+    /// The nesting limit, which protects against hostile files.
     private static let depthLimit = 128
 
     var path: [CursorContext.Component] {
@@ -102,7 +103,7 @@ private struct ContextReader {
         }
     }
 
-    /// Reads on behind the cursor for the keys that its mapping has there.
+    /// Scans the lines after the cursor for further keys of its mapping.
     mutating func readBehind(_ lines: some Sequence<String>) {
         guard self.flow == nil, let level = self.levels.last, !level.isSequence, level.current == nil else {
             return
@@ -122,7 +123,7 @@ private struct ContextReader {
 
     // MARK: Lines
 
-    /// Whether the line had something on it.
+    /// Scans one line, and returns whether it had any content.
     private mutating func consume(_ line: String, isLast: Bool) -> Bool {
         if self.flow != nil {
             self.readFlow(line[...], isLast: isLast)
@@ -153,7 +154,7 @@ private struct ContextReader {
         return true
     }
 
-    /// Closes what ends before a line that begins at a column.
+    /// Closes the collections that end before a line at this column.
     private mutating func close(to column: Int, isDash: Bool, isBlank: Bool) {
         while let level = self.levels.last {
             let ends = level.column > column || (level.column == column && level.isSequence && !isDash && !isBlank)
@@ -193,7 +194,7 @@ private struct ContextReader {
         }
     }
 
-    /// A word without a colon on the cursor's line: a key that begins, or a value.
+    /// Handles a word without a colon on the cursor's line, which is the start of a key or a value.
     private mutating func readUnfinished(_ rest: Substring, at column: Int) {
         self.typed = String(rest)
         guard let last = self.levels.last, !last.isSequence else {
@@ -202,7 +203,7 @@ private struct ContextReader {
         if last.column >= column {
             self.levels[self.levels.count - 1].current = nil
         } else if let key = last.current, !(last.keys[key] ?? "").isEmpty {
-            // A plain text of several lines goes on.
+            // This continues a multi-line plain scalar.
             self.typed = (last.keys[key] ?? "") + " " + rest
             self.mayBeKey = false
         }
@@ -243,7 +244,7 @@ private struct ContextReader {
 
     // MARK: Words
 
-    /// Columns before the first character; nothing for a line without one.
+    /// Returns a line's indentation, or `nil` if it is blank.
     static func indentation(of line: String) -> Int? {
         let spaces = line.prefix { $0 == " " }.count
         return spaces == line.count ? nil : spaces

@@ -4,21 +4,21 @@
 package import RunbookSource
 package import RunbookYAML
 
-/// The kinds of files that are ours; each is called as its JSON Schema is.
+/// The kinds of Selfheal file, each named after its JSON Schema.
 package enum DocumentKind: String, Hashable, Sendable, CaseIterable {
     case runbook
     case configuration = "selfheal"
     case scenario
     case tests = "test"
 
-    /// What the file says that it is: editors hand us every YAML file there is.
+    /// Detects a file's kind, because editors send every YAML file.
     ///
-    /// A schema comment decides. Without one it is the key that such a file has and no other has.
+    /// A schema comment takes precedence. Otherwise a key that is unique to the kind decides.
     package init?(of file: SourceFile) {
         var found: Self?
         for line in 1...max(1, min(file.lineCount, Self.headLimit)) {
             let range = file.utf8Range(ofLine: line)
-            // Most lines are indented, and need not become a text.
+            // Most lines are indented and need not be decoded.
             guard let first = file.utf8[range].first, Self.beginnings.contains(first) else {
                 continue
             }
@@ -47,20 +47,20 @@ package enum DocumentKind: String, Hashable, Sendable, CaseIterable {
     private static let keys: [(key: String, kind: Self)] = [
         ("runbook:", .runbook), ("scenario:", .scenario), ("tests:", .tests),
     ]
-    /// The first bytes of all that a line is looked at for.
+    /// The first bytes of all the markers that are searched for.
     private static let beginnings = Array("#rsct".utf8)
 
-    /// How many lines are searched for what the file is.
+    /// The number of lines to search for the file's kind.
     private static let headLimit = 200
 }
 
-/// What an editor has to know of each kind of file.
+/// The grammar and checker of each kind of file.
 package struct EditorLanguages: Sendable {
-    /// A kind of file that is checked by somebody else.
+    /// A kind of file that another module checks.
     package struct Other: Sendable {
         package let grammar: RunbookGrammar
         package let features: YAMLFeatures
-        /// Everything that is wrong with a file, what YAML had to say included.
+        /// Returns all diagnostics of a file, including YAML errors.
         package let check: @Sendable (YAMLDocument) -> [Diagnostic]
 
         package init(

@@ -4,19 +4,21 @@
 import CELExpressions
 import RunbookCompiler
 
-/// An expression up to a cursor: what may come next, and of which type what is before the dot.
+/// Analyzes an expression up to the cursor, to find what may follow and the type before a dot.
 struct ExpressionCursor {
-    /// What is typed of the last word.
+    /// The typed part of the last word.
     let word: String
-    /// What stands before the dot before the word; nothing when there is no dot.
+    /// The text before the dot that precedes the word, or `nil` if there is no dot.
     let receiver: String?
-    /// Whether the cursor is inside a quoted text, where no name belongs.
+    /// Whether the cursor is inside a string literal, where no names are offered.
     let isInText: Bool
 
     private let text: String
     private let environment: (CELExpression) -> CELEnvironment
 
-    /// The environment is asked for the names at the place that an expression needs.
+    /// Creates a cursor.
+    ///
+    /// `environment` supplies the names in scope that an expression needs.
     init(text: String, environment: @escaping (CELExpression) -> CELEnvironment) {
         self.environment = environment
         let characters = Array(text)
@@ -97,7 +99,7 @@ struct ExpressionCursor {
         return quote
     }
 
-    /// The places of the parentheses that nothing closes, from the outside.
+    /// Returns the positions of the unclosed parentheses, outermost first.
     private static func openParentheses(in characters: [Character]) -> [Int] {
         var open: [Int] = []
         var quote: Character?
@@ -116,12 +118,12 @@ struct ExpressionCursor {
         return open
     }
 
-    /// The names, calls and indices in a row that end before `end`.
+    /// Returns the chain of names, calls and indices that ends before `end`.
     private static func chain(endingAt end: Int, in characters: [Character]) -> String {
         var start = end
         var isBehindDot = true
         while start > 0 {
-            // A chain may go on in the next line, before its dot.
+            // A chain may continue on the next line, which starts with its dot.
             while isBehindDot, start > 0, characters[start - 1].isWhitespace { start -= 1 }
             guard start > 0 else {
                 break
@@ -169,7 +171,7 @@ struct ExpressionCursor {
 }
 
 extension CELExpression {
-    /// The smallest part of the expression at a byte, with the variables of the macros around it.
+    /// Returns the innermost node at a byte offset, with its enclosing macros.
     func part(at offset: Int) -> (node: CELNode, macros: [CELMacro]) {
         var (node, macros) = (self.root, [CELMacro]())
         search: while true {

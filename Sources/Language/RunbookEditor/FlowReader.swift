@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Follows `{ … }` and `[ … ]` up to a cursor.
+/// Scans `{ … }` and `[ … ]` up to the cursor.
 struct FlowReader {
     private struct Level {
         let isSequence: Bool
@@ -10,7 +10,7 @@ struct FlowReader {
     }
 
     private var levels: [Level] = []
-    /// What is read of the key or value that is open.
+    /// The text read so far of the current key or value.
     private var word = ""
     private var quote: Character?
     private var hasBegun = false
@@ -25,12 +25,12 @@ struct FlowReader {
         self.levels.compactMap { $0.isSequence ? .element : $0.current.map { .key($0) } }
     }
 
-    /// Of the mapping in which a key may begin.
+    /// The existing keys of the mapping in which a key may begin.
     var keys: [String: String] {
         self.mayBeKey ? self.levels.last?.keys ?? [:] : [:]
     }
 
-    /// The steps that are open and have said their names, the innermost last.
+    /// The open steps that have an id, innermost last.
     var steps: [String] {
         self.levels.compactMap { $0.keys["id"] }
     }
@@ -48,7 +48,7 @@ struct FlowReader {
 
     mutating func read(_ text: Substring) {
         var before: Character = " "
-        // A plain text goes on in the next line.
+        // A plain scalar continues on the next line.
         if self.quote == nil, !self.word.isEmpty, self.word.last != " " {
             self.word += " "
         }

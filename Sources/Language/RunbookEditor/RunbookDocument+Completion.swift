@@ -7,7 +7,7 @@ import RunbookCompiler
 import RunbookLanguage
 import RunbookSource
 
-/// Something that may be typed next.
+/// A completion item.
 package struct Completion: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         case key
@@ -26,14 +26,14 @@ package struct Completion: Hashable, Sendable {
     /// A type or a signature.
     package var detail: String?
     package var documentation: String?
-    /// What is put in place of the word before the cursor.
+    /// The text that replaces the word before the cursor.
     package var text: String
     /// Required keys and what is nearest come first.
     package var rank = 1
 }
 
 extension RunbookDocument {
-    /// What may be typed at a place, and the bytes before it that are replaced.
+    /// Returns the completions at an offset, and the byte range that they replace.
     package func completions(at offset: Int) -> (items: [Completion], replacing: Range<Int>) {
         let context = CursorContext(file: self.file, utf8Offset: offset)
         let word = context.typed.suffix(while: \.isWordPart)
@@ -59,7 +59,7 @@ extension RunbookDocument {
             let next =
                 switch component {
                 case .key(let name): self.grammar.value(of: name, in: rule)
-                // A text where a list may stand is a list of one.
+                // A scalar in place of a list counts as a list of one.
                 case .element: self.grammar.elements(of: rule)
                 }
             guard let next else {
@@ -145,7 +145,7 @@ extension RunbookDocument {
         return items + Self.functions(functions)
     }
 
-    /// The place of an expression: its key is the innermost on the way to it.
+    /// Returns the scope position of an expression, whose key is the innermost one on its path.
     private func place(_ context: CursorContext) -> NameScopes.Place {
         guard let step = context.steps.last else {
             return .head
@@ -164,7 +164,7 @@ extension RunbookDocument {
         _ names: NameScopes,
         _ place: NameScopes.Place
     ) -> [Completion] {
-        // The step that is meant is not known before its name is there, so all of them are looked at.
+        // The name is not typed yet, so use the full environment.
         if ["steps", "parameters", "settings"].contains(receiver) {
             guard case .record(let record) = names.environment(at: place).variables[receiver] else {
                 return []
@@ -218,7 +218,7 @@ extension CELType {
         }
     }
 
-    /// Whether a value of this type may be given where `parameter` is wanted, by its outermost type.
+    /// Whether a value of this type may be passed as `parameter`, judging by its outermost type.
     fileprivate func mayBe(_ parameter: CELType) -> Bool {
         switch (self, parameter) {
         case (_, .dyn), (.dyn, _), (.list, .list), (.map, .map): true

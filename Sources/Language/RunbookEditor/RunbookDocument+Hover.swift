@@ -6,7 +6,7 @@ import KeyTables
 import RunbookCompiler
 package import RunbookSource
 
-/// What is shown beside a place.
+/// The hover text for a source range.
 package struct Hover: Hashable, Sendable {
     /// Markdown.
     package let text: String
@@ -14,7 +14,9 @@ package struct Hover: Hashable, Sendable {
 }
 
 extension RunbookDocument {
-    /// What is shown at a place; `page` gives the page about a verb, if there is one.
+    /// Returns the hover at an offset.
+    ///
+    /// `page` returns a verb's documentation, if there is any.
     package func hover(at offset: Int, page: (String) -> String?) -> Hover? {
         guard let index = self.index else {
             return nil
@@ -35,7 +37,7 @@ extension RunbookDocument {
         guard let names = self.names else {
             return nil
         }
-        // The way back from the file to the text: the first byte of the expression that stands there.
+        // Map the file offset back to the first byte of the expression at that position.
         let count = place.expression.text.utf8.count
         guard let inner = (0..<count).first(where: { place.span(of: $0..<($0 + 1)).contains(utf8Offset: offset) })
         else {
@@ -69,7 +71,7 @@ extension RunbookDocument {
             + record.fields.prefix(Self.fieldLimit).map { "- `\($0.name)`: `\($0.type)`" }.joined(separator: "\n")
     }
 
-    /// A record of all steps has thousands of fields.
+    /// The maximum number of fields to show, because the record of all steps can have thousands.
     private static let fieldLimit = 40
 
     private func description(of symbol: RunbookIndex.Symbol, in index: RunbookIndex) -> String? {

@@ -6,23 +6,23 @@ package import RunbookLanguage
 package import RunbookSource
 import RunbookYAML
 
-/// A file of ours that is open in an editor: its text as it is now, and what was last understood of it.
+/// A Selfheal file that is open in an editor, with its current text and its latest analysis.
 package struct RunbookDocument {
     package private(set) var file: SourceFile
-    /// What the text says that it is; nothing while it is none of ours.
+    /// The detected kind, or `nil` if it is not a Selfheal file.
     package private(set) var kind: DocumentKind?
-    /// Everything that is wrong with the text, in source order.
+    /// The diagnostics in source order.
     package private(set) var diagnostics: [Diagnostic] = []
-    /// Of the text as it is, once it was prepared; nothing while it is no YAML.
+    /// The index of the current text once it is prepared, or `nil` while the text is not valid YAML.
     package private(set) var index: RunbookIndex?
-    /// The runbooks that it calls, with where it names them.
+    /// The called runbooks, with the positions of their names.
     package private(set) var calls: [Call] = []
-    /// Whether the text has changed since it was last looked at.
+    /// Whether the text has changed since the last analysis.
     package private(set) var isStale = false
-    /// Of the last text that could be read, for completion.
+    /// The index of the last parsable text, for completion.
     private(set) var lastIndex: RunbookIndex?
     private(set) var lastNames: NameScopes?
-    /// The last tree that has no index yet, and whether it is that of the text as it is.
+    /// The latest tree without an index, and whether it matches the current text.
     private var unread: (root: YAMLNode, isCurrent: Bool)?
 
     let languages: EditorLanguages
@@ -38,7 +38,7 @@ package struct RunbookDocument {
         self.prepare()
     }
 
-    /// A text that has not been looked at yet.
+    /// Creates a document that has not been analyzed.
     package init(_ file: SourceFile, languages: EditorLanguages) {
         self.file = file
         self.languages = languages
@@ -51,13 +51,15 @@ package struct RunbookDocument {
         self.prepare()
     }
 
-    /// Takes a new text; ``analyze(loader:)`` looks at it once it is wanted, which is not after every key of a burst.
+    /// Replaces the text.
+    ///
+    /// ``analyze(loader:)`` runs later, on demand, and not after every keystroke.
     package mutating func edit(_ file: SourceFile) {
         self.file = file
         self.isStale = true
     }
 
-    /// Makes the index, which questions about places need and diagnostics do not.
+    /// Builds the index, which position queries need and diagnostics do not.
     package mutating func prepare() {
         guard let (root, isCurrent) = self.unread else {
             return
@@ -67,7 +69,7 @@ package struct RunbookDocument {
         self.index = isCurrent ? self.lastIndex : nil
     }
 
-    /// Looks at the text, and at the runbooks that it calls.
+    /// Checks the text and the runbooks that it calls.
     package mutating func analyze(loader: RunbookLoader = .none) {
         self.isStale = false
         self.index = nil
@@ -91,7 +93,7 @@ package struct RunbookDocument {
         self.diagnostics = self.atCalls(checked.diagnostics)
     }
 
-    /// What only a runbook has, there is not; keys and words are those of its schema.
+    /// Checks a file that is not a runbook, using only its schema's keys and values.
     private mutating func analyze(as kind: DocumentKind) {
         self.lastNames = nil
         guard let language = self.languages.others[kind] else {
@@ -106,7 +108,7 @@ package struct RunbookDocument {
         self.languages.grammar(of: self.kind)
     }
 
-    /// Mistakes in a called runbook, said where it is called: an editor shows the lines of one file.
+    /// Moves the errors of called runbooks to their call sites, because an editor shows diagnostics per file.
     private func atCalls(_ diagnostics: [Diagnostic]) -> [Diagnostic] {
         var own: [Diagnostic] = []
         var others: [String: [Diagnostic]] = [:]
@@ -118,14 +120,14 @@ package struct RunbookDocument {
             }
         }
         for (path, mistakes) in others.sorted(by: { $0.key < $1.key }) {
-            // What is called by a called one has no place here but that of the first call.
+            // An indirectly called runbook is attributed to the first call.
             let call = self.calls.first { $0.path == path } ?? self.calls.first
             own.append(.mistakesInCalled(mistakes, path: path, at: call?.span ?? .wholeFile(self.file.path)))
         }
         return own.inSourceOrder()
     }
 
-    /// What each step can see, as far as it is known.
+    /// The names in scope at each step, as far as they are known.
     var names: NameScopes? {
         self.lastNames
     }
@@ -148,7 +150,7 @@ extension RunbookDocument {
         self.index.flatMap { index in index.mention(at: offset).map { index.mentions(of: $0.symbol) } } ?? []
     }
 
-    /// Why a name cannot be changed.
+    /// The reason that a name cannot be renamed.
     package struct RenameProblem: Error, Hashable, Sendable {
         package let message: String
     }
@@ -179,7 +181,7 @@ extension RunbookDocument {
         return edits
     }
 
-    /// The first error that changes would bring into a runbook, such as a name that means something else.
+    /// Returns the first error that the edits would introduce, such as a name clash.
     private func mistake(after edits: [TextEdit]) -> Diagnostic? {
         guard self.kind == .runbook else {
             return nil
@@ -188,7 +190,7 @@ extension RunbookDocument {
         for edit in edits.sorted(by: { $0.span.start > $1.span.start }) {
             bytes.replaceSubrange(edit.span.utf8Range, with: edit.text.utf8)
         }
-        // Both are checked alike, since the runbooks that are called are not at hand here.
+        // Check both versions without a loader, because the called runbooks are not available here.
         func errors(_ file: SourceFile) -> [Diagnostic] {
             CheckedRunbook(file).diagnostics.filter { $0.severity == .error }
         }
@@ -213,9 +215,9 @@ extension RunbookDocument {
     }
 }
 
-// MARK: Cures
+// MARK: Quick fixes
 
-/// A change that takes a diagnostic away.
+/// An edit that fixes a diagnostic.
 package struct QuickFix: Hashable, Sendable {
     package let title: String
     package let diagnostic: Diagnostic
@@ -223,7 +225,7 @@ package struct QuickFix: Hashable, Sendable {
 }
 
 extension RunbookDocument {
-    /// What can be done about the diagnostics in a part of the text.
+    /// Returns the quick fixes for the diagnostics in a range.
     package func fixes(in range: Range<Int>) -> [QuickFix] {
         self.diagnostics.filter { diagnostic in
             !diagnostic.span.isWholeFile && diagnostic.span.start.offset <= range.upperBound
@@ -260,7 +262,7 @@ extension RunbookDocument {
                 )
             }
         case 204: return self.fix(adding: "max_visits: 3", to: diagnostic.notes.first?.span, diagnostic)
-        // A gate's timeout stands inside it.
+        // A gate's timeout goes inside the `approve` mapping.
         case 222 where !diagnostic.message.contains("'approve'"):
             return self.fix(adding: "timeout: 5m", to: self.step(around: diagnostic.span), diagnostic)
         case 222: return [self.fix(adding: "timeout: 15m", inside: diagnostic)]
@@ -272,7 +274,7 @@ extension RunbookDocument {
         }
     }
 
-    /// The part of a diagnostic's place that the suggestion replaces.
+    /// Returns the part of a diagnostic's range that the suggestion replaces.
     private func wrongWord(of diagnostic: Diagnostic) -> SourceSpan? {
         let text = self.file.text(of: diagnostic.span)
         guard text != diagnostic.slip?.written else {
@@ -285,13 +287,13 @@ extension RunbookDocument {
         return isOneWord && !text.isEmpty ? diagnostic.span : nil
     }
 
-    /// The name of the step in which a place is.
+    /// Returns the position of the name of the step that contains `span`.
     private func step(around span: SourceSpan) -> SourceSpan? {
         self.index?.mentions.filter { $0.isDefinition && $0.symbol.kind == .step && $0.whole.contains(span) }
             .max { $0.span.start < $1.span.start }?.span
     }
 
-    /// A key before the others of the mapping that a diagnostic is about.
+    /// Inserts a key at the start of the mapping that a diagnostic points at.
     private func fix(adding key: String, inside diagnostic: Diagnostic) -> QuickFix {
         let start = diagnostic.span.start
         let isFlow = self.file.text(of: diagnostic.span).hasPrefix("{")
@@ -304,7 +306,7 @@ extension RunbookDocument {
         return QuickFix(title: "Add '\(key)'", diagnostic: diagnostic, edits: [edit])
     }
 
-    /// A key under the `id` of a step that is written in a line of its own.
+    /// Inserts a key below a step's `id`, if that is on its own line.
     private func fix(adding key: String, to name: SourceSpan?, _ diagnostic: Diagnostic) -> [QuickFix] {
         guard let name, !name.isWholeFile else {
             return []

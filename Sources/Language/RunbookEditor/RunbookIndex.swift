@@ -7,16 +7,16 @@ package import RunbookCompiler
 package import RunbookSource
 package import RunbookYAML
 
-/// What each place of a runbook's text is: the names it gives and uses, its keys, its expressions.
+/// An index of a runbook's text: its definitions, references, keys and expressions.
 package struct RunbookIndex: Sendable {
-    /// Something that has a name of the author's choice.
+    /// A user-defined name.
     package struct Symbol: Hashable, Sendable {
         package enum Kind: String, Hashable, Sendable {
             case step
             case parameter
             case setting
             case selection
-            /// Of a loop or of `set`.
+            /// A loop or `set` variable.
             case variable
         }
 
@@ -29,11 +29,11 @@ package struct RunbookIndex: Sendable {
         /// The name alone, without quotes around it.
         package let span: SourceSpan
         package let isDefinition: Bool
-        /// What is defined, as a whole.
+        /// The range of the whole definition.
         package let whole: SourceSpan
     }
 
-    /// An expression, or one in a text.
+    /// An expression, either bare or inside a template.
     package struct ExpressionPlace: Sendable {
         package let expression: CELExpression
         package let place: NameScopes.Place
@@ -52,7 +52,7 @@ package struct RunbookIndex: Sendable {
         package let isChoice: Bool
     }
 
-    /// A step with those inside it, for an outline.
+    /// A step and its nested steps, for the document outline.
     package struct Outline: Sendable {
         package let name: String
         package let detail: String
@@ -72,7 +72,7 @@ package struct RunbookIndex: Sendable {
 
     private let grammar: RunbookGrammar
     private var definitions: [Symbol: Int] = [:]
-    /// The roots of expressions, decided once all names are known.
+    /// The root names of expressions, which are resolved once all definitions are known.
     private var roots: [(name: String, span: SourceSpan)] = []
 
     package init(of root: YAMLNode, grammar: RunbookGrammar) {
@@ -92,13 +92,13 @@ package struct RunbookIndex: Sendable {
         self.roots = []
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     package func definition(of symbol: Symbol) -> Mention? {
         self.definitions[symbol].map { self.mentions[$0] }
     }
 
-    /// The steps of the list in which a step stands, which are those that it may lead to; nothing for a step that is not known yet.
+    /// Returns the steps in the same list, which are the possible jump targets, or `nil` for an unknown step.
     package func steps(beside name: String) -> [String]? {
         self.stepLists.first { $0.contains(name) }
     }
@@ -112,7 +112,7 @@ package struct RunbookIndex: Sendable {
         self.mentions.first { $0.span.start.offset <= offset && offset <= $0.span.end.offset }
     }
 
-    /// All places of a symbol in the order of the file, its definition among them.
+    /// Returns all mentions of a symbol in file order, including its definition.
     package func mentions(of symbol: Symbol) -> [Mention] {
         self.mentions.filter { $0.symbol == symbol }.sorted { $0.span.start < $1.span.start }
     }
@@ -126,17 +126,17 @@ package struct RunbookIndex: Sendable {
     }
 }
 
-// MARK: Walking
+// MARK: Traversal
 
 extension RunbookIndex {
-    /// What is known on the way down.
+    /// The context that is passed down the tree.
     private struct StepContext {
         var step: String?
         var key = ""
     }
 
     private mutating func walk(_ node: YAMLNode, _ rule: ValueType, _ around: StepContext) {
-        // What an alias brings in stands elsewhere, and is read there.
+        // An alias's content is indexed at its anchor.
         guard node.alias == nil else {
             return
         }
@@ -261,7 +261,7 @@ extension RunbookIndex {
                 )
             }
         }
-        // Beside 'undo' the steps stand one level deeper.
+        // With 'undo', the steps of 'on_failure' are one level deeper.
         for list in [root["steps"], root["on_failure"], root["finally"], root["on_failure"]?["steps"]] {
             let steps = self.steps(list)
             self.keepLists(of: steps)
@@ -317,7 +317,7 @@ extension RunbookIndex {
 }
 
 extension RunbookGrammar {
-    /// The keys of a step of which it has exactly one.
+    /// The verb keys, of which a step has exactly one.
     package var verbs: [String] {
         guard let steps = self.value(of: "steps", in: self.root), let step = self.elements(of: steps) else {
             return []

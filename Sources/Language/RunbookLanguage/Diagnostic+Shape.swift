@@ -4,7 +4,7 @@
 package import CELExpressions
 package import RunbookSource
 
-/// Mistakes in the shape of a runbook that other files cannot have.
+/// Structural errors that are specific to runbooks.
 extension Diagnostic {
     package static func badDuration(_ text: String, at span: SourceSpan) -> Self {
         let isNumber = !text.isEmpty && text.unicodeScalars.allSatisfy { ("0"..."9").contains($0) }
@@ -222,7 +222,9 @@ extension Diagnostic {
         )
     }
 
-    /// `keys` are those of a probe that stand where the probe should, written as they would stand in it.
+    /// Reports a missing probe kind.
+    ///
+    /// `keys` are stray probe keys, formatted as they should be written.
     package static func noProbe(in what: String, probes: [String], keys: String? = nil, at span: SourceSpan) -> Self {
         Self(
             code: Code(117),
@@ -266,7 +268,7 @@ extension Diagnostic {
         )
     }
 
-    /// `otherwise` or `if_unknown` is there already.
+    /// Reports a second `otherwise` or `if_unknown`.
     package static func secondAnswer(_ key: String, at span: SourceSpan, first: SourceSpan) -> Self {
         Self(
             code: Code(120),
@@ -278,7 +280,7 @@ extension Diagnostic {
         )
     }
 
-    /// `otherwise:` with `next:` on the line below, as other branches have it.
+    /// Reports an `otherwise:` that has `next:` on the line below, as other branches do.
     package static func answerBelow(_ key: String, _ step: String, at span: SourceSpan) -> Self {
         Self(
             code: Code(120),
@@ -331,7 +333,7 @@ extension Diagnostic {
         )
     }
 
-    /// A problem inside an expression: of its text, its names or its types.
+    /// Reports a syntax, name or type error inside an expression.
     package static func badExpression(_ problem: CELProblem, at span: SourceSpan) -> Self {
         let number: UInt16 =
             switch problem.kind {

@@ -4,13 +4,16 @@
 package import RunbookSource
 import RunbookYAML
 
-/// Finds the runbooks that others call, and says which time zones there are.
+/// Loads called runbooks and validates time zone names.
 ///
-/// It is handed in, because nothing here may touch a disk: `selfheal check` reads files, an editor its open texts, a test a dictionary.
+/// It is injected because this module does no I/O. `selfheal check` reads files, an editor uses its open documents, and
+/// a test uses a dictionary.
 package struct RunbookLoader: Sendable {
-    /// The file of a path, or nothing.
+    /// Returns the file at a path, or `nil`.
     private let file: @Sendable (String) -> SourceFile?
-    /// Whether the system has a time zone of this name; where nobody can tell, it is believed.
+    /// Whether the system has this time zone.
+    ///
+    /// It returns `true` if that cannot be checked.
     package let knowsZone: @Sendable (String) -> Bool
 
     package init(
@@ -24,7 +27,7 @@ package struct RunbookLoader: Sendable {
     /// Finds nothing.
     package static let none = RunbookLoader { _ in nil }
 
-    /// What was found at a path: what could be read of it, however wrong, and what is wrong with its shape.
+    /// A loaded file's syntax, even if it has errors, and its structural diagnostics.
     package struct Loaded: Sendable {
         package var syntax: RunbookSyntax?
         package var diagnostics: [Diagnostic]
@@ -42,9 +45,10 @@ package struct RunbookLoader: Sendable {
         return Loaded(syntax: syntax, diagnostics: document.diagnostics + shape)
     }
 
-    /// Where the runbook lies that the file at `path` calls by this name.
+    /// Resolves the name of a runbook that is called from the file at `path`.
     ///
-    /// `restart_brokers` is the file of that name beside the caller; anything with a slash or an ending is a path from there.
+    /// A bare name such as `restart_brokers` is a file in the caller's directory. A name with a slash or an extension
+    /// is a path relative to it.
     package static func path(of name: String, from path: String) -> String {
         let isPath = name.contains("/") || name.hasSuffix(".yaml") || name.hasSuffix(".yml")
         let file = isPath ? name : "\(name).yaml"
@@ -55,7 +59,7 @@ package struct RunbookLoader: Sendable {
         return self.normal(path.contains("/") ? "\(folder)/\(file)" : file)
     }
 
-    /// The path without `.` and without `..` where that can be told.
+    /// Removes `.` from a path, and `..` where possible.
     package static func normal(_ path: String) -> String {
         var parts: [Substring] = []
         for part in path.split(separator: "/") where part != "." {

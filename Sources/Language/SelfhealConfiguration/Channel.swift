@@ -3,7 +3,7 @@
 
 package import RunPlan
 
-/// A way to reach people, by the name that runbooks know it by.
+/// A notification channel, with the name that runbooks use.
 package struct Channel: Hashable, Sendable {
     package var name: String
     package var kind: ChannelConfiguration

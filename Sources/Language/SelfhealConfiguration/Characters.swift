@@ -3,7 +3,7 @@
 
 import RunbookSource
 
-/// Which characters a configured text may hold.
+/// The allowed characters of configured names.
 enum Characters {
     static func isLetterOrDigit(_ byte: UInt8) -> Bool {
         switch byte {
@@ -14,12 +14,13 @@ enum Characters {
         }
     }
 
-    /// A name that files, shells and people can carry: `kafka-1`, `kafka1.example.com`, `kafka@data.service`.
+    /// Whether the text is a name that is safe in files and shells, such as `kafka-1`, `kafka1.example.com` or
+    /// `kafka@data.service`.
     static func isName(_ text: String) -> Bool {
         self.begins(text, andGoesOnWith: "._-@")
     }
 
-    /// A name that expressions use.
+    /// Whether the text is a valid name in expressions.
     static func isExpressionName(_ text: String) -> Bool {
         guard let first = text.utf8.first, (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(first) else {
             return false
@@ -31,7 +32,7 @@ enum Characters {
             }
     }
 
-    /// A host's name or address; never one that a command could take for an option.
+    /// Whether the text is a host name or address that a command cannot mistake for an option.
     static func isHost(_ text: String) -> Bool {
         self.begins(text, andGoesOnWith: "._-:%") || text.hasPrefix(":") && self.isHost("0" + text)
     }
@@ -46,20 +47,22 @@ enum Characters {
     }
 }
 
-/// Where paths of this machine begin.
+/// The base directories for resolving local paths.
 struct LocalDirectories: Hashable {
-    /// The folder of the configuration's file.
+    /// The directory of the main configuration file.
     let base: String
     let home: String?
-    /// The folders of the other files that it is put together from, by their paths.
+    /// The directories of the other configuration files, by their paths.
     var others: [String: String] = [:]
 
-    /// `~/` is the home folder, and what is not absolute lies beside the file in which it is written.
+    /// Resolves a path.
+    ///
+    /// `~/` is the home directory, and a relative path starts at the file that contains it.
     func resolve(_ path: Spanned<String>) -> String {
         self.resolve(path.value, beside: self.others[path.span.path] ?? self.base)
     }
 
-    /// The same for a path that is written nowhere, and so lies beside the configuration.
+    /// Resolves a default path relative to the main configuration file.
     func resolve(_ path: String) -> String {
         self.resolve(path, beside: self.base)
     }
@@ -74,7 +77,7 @@ struct LocalDirectories: Hashable {
         return folder.isEmpty || folder == "." ? path : "\(folder)/\(path)"
     }
 
-    /// The folder that a file lies in, as its path names it.
+    /// Returns the directory part of a path.
     static func folder(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else {
             return "."

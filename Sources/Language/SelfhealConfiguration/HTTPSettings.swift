@@ -4,15 +4,17 @@
 import KeyTables
 package import RunVocabulary
 
-/// What `selfheal serve` answers over HTTP.
+/// The HTTP settings of `selfheal serve`.
 package struct HTTPSettings: Hashable, Settings {
-    /// How one knows who posts.
+    /// The way in which a sender is authenticated.
     package enum Key: Hashable, Sendable {
         /// `Authorization: Bearer …`.
         case token(Secret<String>)
-        /// HMAC-SHA256 over the moment and the body, as our own webhooks are signed.
+        /// An HMAC-SHA256 of the timestamp and the body, as in our outgoing webhooks.
         case signature(Secret<String>)
-        /// Whoever can connect is believed, which has to be said and is for this machine alone.
+        /// No authentication.
+        ///
+        /// It must be requested explicitly, and is allowed only on loopback.
         case open
     }
 
@@ -26,10 +28,10 @@ package struct HTTPSettings: Hashable, Settings {
         }
     }
 
-    /// A number, such as `127.0.0.1` or `::1`.
+    /// A numeric address, such as `127.0.0.1` or `::1`.
     package var address: String
     package var port: Int
-    /// Without one, no alerts are taken.
+    /// The key for Alertmanager, or `nil` to accept no alerts.
     package var alertmanager: Key?
     package var webhooks: [Webhook]
 

@@ -1,18 +1,21 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The text of a host's public key: `ssh-ed25519 AAAA…`, with or without a comment behind it.
+/// Validates the text of a host's public key, such as `ssh-ed25519 AAAA…` with an optional comment.
 ///
-/// What is read here is only whether the text is a whole key, so that a slip in pasting shows when the file is checked and not at night.
+/// It checks only that the key is complete, so that a paste error is found when the file is checked and not during an
+/// incident.
 enum HostKey {
     private static let types = [
         "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa",
     ]
 
-    /// The longest key we read; a 16,384-bit RSA key has some 2,100 bytes.
+    /// The maximum key size.
+    ///
+    /// A 16,384-bit RSA key has about 2,100 bytes.
     private static let byteLimit = 4_096
 
-    /// What is wrong with the text, to stand in a message behind 'the host key'; nothing when it is a key.
+    /// Returns the problem as a phrase that follows "the host key", or `nil` if the key is valid.
     static func problem(with text: String) -> String? {
         let words = text.split { $0 == " " || $0 == "\t" }.map(String.init)
         guard let first = words.first else {
@@ -46,7 +49,7 @@ enum HostKey {
         return nil
     }
 
-    /// The fields, each with its length in front, if they fill the key to its last byte.
+    /// Splits a key into its length-prefixed fields, or returns `nil` unless they fill it exactly.
     private static func fields(_ blob: [UInt8]) -> [[UInt8]]? {
         var fields: [[UInt8]] = []
         var rest = blob[...]

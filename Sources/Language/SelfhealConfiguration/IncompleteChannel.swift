@@ -4,16 +4,16 @@
 import RunbookSource
 import RunbookYAML
 
-/// A channel that cannot be used here, because variables of the environment or files of secrets are missing.
+/// A channel that is unusable here because environment variables or secret files are missing.
 package struct IncompleteChannel: Hashable, Sendable {
     package var name: String
-    /// `smtp`, `webhook`, …; what the file says, unread.
+    /// The unvalidated kind from the file, such as `smtp` or `webhook`.
     package var kind: String
     package var missing: [String]
 }
 
 extension YAMLNode {
-    /// Takes the channels away whose secrets are not to be had, and what was said about them.
+    /// Removes the channels whose secrets are unavailable, along with their diagnostics.
     mutating func removeIncompleteChannels(_ expansion: inout EnvironmentExpansion) -> [IncompleteChannel] {
         var incomplete: [IncompleteChannel] = []
         self.change("notifications") { notifications in

@@ -4,10 +4,10 @@
 import KeyTables
 import RunVocabulary
 
-/// `logging:`: what `selfheal serve` writes, how, and where.
+/// The `logging:` settings of `selfheal serve`: level, format and destination.
 package struct LogSettings: Hashable, Settings {
     package enum Level: String, Hashable, SettingValue, CaseIterable {
-        /// The same as `info`, which is everything.
+        /// The same as `info`, which already logs everything.
         case debug
         case info
         case warning
@@ -19,14 +19,14 @@ package struct LogSettings: Hashable, Settings {
         case json
     }
 
-    /// The least that is written.
+    /// The minimum level to log.
     package var level = Level.info
     package var format = Format.text
-    /// Standard output, if nothing.
+    /// The log file, or `nil` for standard output.
     package var file: String?
-    /// A file of this size is put aside; never, if nothing.
+    /// The size at which the file is rotated, or `nil` for no rotation.
     package var limitBytes: Int?
-    /// How many of those are kept.
+    /// The number of rotated files to keep.
     package var backups = 5
 
     package init() {}

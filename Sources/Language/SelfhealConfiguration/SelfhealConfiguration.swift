@@ -8,48 +8,54 @@ package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// What `selfheal.yaml` says: the cluster, the people, the ways to reach them, and where runs are kept.
+/// The contents of `selfheal.yaml`: the cluster, the people, the channels and the store.
 package struct SelfhealConfiguration: Hashable, Settings {
     package var inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
-    /// In the order of the file; no two share a name or a unix user.
+    /// The people in file order, with unique names and unix users.
     package var people: [Person] = []
-    /// In the order of the file; names are distinct.
+    /// The channels in file order, with unique names.
     package var channels: [Channel] = []
-    /// Where the journal lies; `.selfheal` beside the configuration's file unless it says otherwise.
+    /// The store's directory, which defaults to `.selfheal` next to the configuration file.
     package var storeFolder = ".selfheal"
-    /// The unix group whose members may speak to the engine; without one only its own user and root can.
+    /// The unix group whose members may connect to the engine.
+    ///
+    /// Without one, only its own user and root can.
     package var storeGroup: String?
-    /// Whether anybody may vote in somebody else's name, which is for practice alone.
+    /// Whether any user may vote in another person's name.
+    ///
+    /// This is only for the lab.
     package var allowsSpeakingForOthers = false
-    /// Whether the person who started a run counts among those who approve it.
+    /// Whether a run's requester may approve it.
     package var requesterMayApprove = false
-    /// How `selfheal serve` watches, and what it keeps to.
+    /// The monitoring settings and limits of `selfheal serve`.
     package var watch = MonitorSettings()
-    /// The runbooks that it starts; paths of files, in the order of the file.
+    /// The paths of the runbooks that the daemon starts, in file order.
     package var watchedRunbooks: [Spanned<String>] = []
-    /// What runbooks leave to the site, in the order of the file; names are distinct.
+    /// The values of runbook settings, in file order and with unique names.
     package var settings: [GivenSetting] = []
-    /// What parameters of runbooks are here unless a run is given another value.
+    /// The site's defaults for runbook parameters.
     package var defaults: [GivenDefault] = []
     package var logging = LogSettings()
-    /// What it answers over HTTP; nothing, and it does not listen.
+    /// The HTTP settings, or `nil` if the daemon does not listen.
     package var http: HTTPSettings?
-    /// The variables of the environment that it refers to, whose values are for the engine alone.
+    /// The referenced environment variables, whose values only the engine may see.
     package var variables: Set<String> = []
     /// The values behind the references in the inventory, the settings and the defaults.
     package var secrets = ConfiguredSecrets()
 
     package init() {}
 
-    /// Reads a document that was parsed with ``YAMLFeatures/configuration``, and all that belongs to it.
+    /// Loads a configuration from a document parsed with ``YAMLFeatures/configuration``, together with its other
+    /// layers.
     ///
-    /// `${NAME}` and `${file:PATH}` in a value are replaced. Relative paths of this machine are taken from `baseFolder`, the folder of the
-    /// configuration's file, and those that stand in another file from that one's folder.
+    /// `${NAME}` and `${file:PATH}` in values are expanded. Relative paths start at `baseFolder`, the main file's
+    /// directory, or at the directory of the file that contains them.
     ///
-    /// Who tells nobody anything wants `leavingOutIncompleteChannels`: channels whose secrets are not to be had are then left out. They are with
-    /// the engine's user, and whoever reads the journal or asks how things are may well do without them.
+    /// Commands that send no notifications should set `leavingOutIncompleteChannels`, which omits channels whose
+    /// secrets are unavailable. Only the engine's user may have those secrets, and reading the journal or the status
+    /// does not need them.
     ///
-    /// - Returns: everything wrong with the files, what YAML had to say included; and the configuration when nothing of it is an error.
+    /// - Returns: All diagnostics, including YAML errors, and the configuration if there are no errors.
     package static func load(
         _ document: YAMLDocument,
         from sources: ConfigurationSources,
@@ -90,10 +96,10 @@ package struct SelfhealConfiguration: Hashable, Settings {
         configuration?.secrets = extraction.secrets
         loaded.secretSpans = extraction.spans
         configuration?.variables = expansion.variables
-        // What a variable should have said is reported once, as missing, and not once more as text of the wrong kind.
+        // Report a missing variable once, and not again as a value of the wrong type.
         var consequences = sink.diagnostics.filter { !expansion.broken.contains($0.span) }.map(expansion.covering)
         if layers.diagnostics.hasErrors {
-            // What is missing may be in the file that could not be read.
+            // A missing key may be in the file that could not be read.
             consequences.removeAll { $0.code == Diagnostic.Code(103) && $0.span == tree.span }
         }
         loaded.diagnostics = Self.unique(layers.diagnostics + expansion.diagnostics + consequences).inSourceOrder()
@@ -105,19 +111,19 @@ package struct SelfhealConfiguration: Hashable, Settings {
         return loaded
     }
 
-    /// Whether it is known where the store is, whatever else is wrong.
+    /// Whether the store's location is known despite the errors.
     ///
-    /// A layer that could not be laid upon the rest might have said another.
+    /// A layer that could not be merged might have set another one.
     private static func isStoreCertain(_ tree: YAMLNode, _ layers: [Diagnostic], _ all: [Diagnostic]) -> Bool {
         guard !layers.hasErrors else {
             return false
         }
         guard let store = tree.pair("store") else {
-            // A section that nobody knows may be this one, misspelt.
+            // An unknown section may be a misspelling of this one.
             let sections = (tree.mapping ?? []).map(\.key.span)
             return !all.contains { $0.severity == .error && sections.contains($0.span) }
         }
-        // Its keys may stand in several files.
+        // Its keys may be in several files.
         let pairs = [store] + (store.value.mapping ?? [])
         return !all.contains { diagnostic in
             diagnostic.severity == .error
@@ -125,7 +131,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
         }
     }
 
-    /// The same for a file that stands by itself.
+    /// Loads a configuration that consists of a single file.
     package static func load(
         _ document: YAMLDocument,
         environment: [String: String],
@@ -145,7 +151,7 @@ package struct SelfhealConfiguration: Hashable, Settings {
 /// A value that the configuration gives for every runbook that has a setting of this name.
 package struct GivenSetting: Hashable, Sendable {
     package var name: Spanned<String>
-    /// Read by the kind that the runbook says it has.
+    /// The text, which is parsed with the type that the runbook declares.
     package var value: Spanned<String>
 
     package init(name: Spanned<String>, value: Spanned<String>) {
@@ -154,18 +160,18 @@ package struct GivenSetting: Hashable, Sendable {
     }
 }
 
-/// The default that the configuration gives to one parameter of one runbook, in place of the runbook's own.
+/// A configured default for one parameter of one runbook, which overrides the runbook's own.
 package struct GivenDefault: Hashable, Sendable {
     package var runbook: Spanned<String>
     package var name: Spanned<String>
-    /// Read by the kind that the runbook says it has.
+    /// The text, which is parsed with the type that the runbook declares.
     package var value: Spanned<String>
 }
 
-/// Somebody who may be asked, told and listened to.
+/// An operator who can approve runs and receive notifications.
 package struct Person: Hashable, Sendable {
     package var name: PersonName
-    /// The user of this machine who speaks as this person; without one, nobody does.
+    /// The local user who acts as this person, if any.
     package var unixUser: String?
     package var roles: [String]
 

@@ -3,16 +3,16 @@
 
 import KeyTables
 
-/// Keys that a configuration may have and that this version does nothing with.
+/// Configuration keys that this version recognizes but does not support.
 ///
-/// They are known, so that a file brought along from another tool is told where their meaning is to be had. Most promise something that
-/// somebody would rely on, and are refused.
+/// A file migrated from another tool gets a pointer to the equivalent setting. Most are errors, because users would
+/// rely on their effect.
 package enum UnsupportedKeys {
     package static let root: Set<String> = [
         "alerts", "dashboards", "disaster_recovery", "high_availability", "plugins",
     ]
 
-    /// What speaks of other programs, and is only warned about.
+    /// The keys that describe other programs, which only get a warning.
     static let harmless: Set<String> = ["alerts", "coordination_service", "dashboards", "metrics"]
 
     package static let monitoring: Set<String> = ["alert_thresholds", "metrics", "thresholds"]
@@ -24,7 +24,7 @@ package enum UnsupportedKeys {
         "rate_limiting", "rbac", "tls", "vault",
     ]
 
-    /// Where what a key means in other tools is to be had here.
+    /// The equivalent in Selfheal of each key.
     static let instead: [String: String] = [
         "access_control": "use a firewall to restrict access to 'http: { listen: … }'",
         "alert_thresholds": "set thresholds in a monitor's 'healthy:'",

@@ -9,11 +9,11 @@ package enum DaemonRequest: Hashable, Sendable, Codable {
     case why(runbook: String?)
 }
 
-/// Somebody wants to read the log of the engine that runs.
+/// A request to read the running engine's log.
 package struct LogRequest: Hashable, Sendable, Codable {
-    /// How many of the newest lines.
+    /// The number of newest lines to return.
     package var logLines: Int
-    /// Whether those that come are wanted, too.
+    /// Whether to follow new lines.
     package var isFollowing: Bool
 
     package init(logLines: Int, isFollowing: Bool) {

@@ -4,15 +4,17 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What is to be carried out; the nodes and the settings are those that the engine knows.
+/// A runbook to execute.
+///
+/// The engine supplies the nodes and settings.
 package struct ManualRunOrder: Hashable, Sendable, Codable {
     package var plan: Plan
     package var parameters: [String: Fact]
-    /// Read where the engine is, as its user.
+    /// The secret references, which the engine resolves as its own user.
     package var secrets: [String: SecretReference]?
-    /// The runbook as its author wrote it.
+    /// The runbook's source text.
     package var source: String
-    /// Whether it begins although another run of it has not ended, or left something in doubt.
+    /// Whether to start even if another run of the runbook is active or has left something in doubt.
     package var isAnyway: Bool
 
     package init(
@@ -30,17 +32,21 @@ package struct ManualRunOrder: Hashable, Sendable, Codable {
     }
 }
 
-/// What whoever asked for a run is told of it, from its beginning to its end.
+/// A progress update for the requester of a run.
 package enum RunProgress: Hashable, Sendable, Codable {
-    /// It is written down and begins; somebody may hold everything back.
+    /// The run was persisted and is starting.
+    ///
+    /// `freeze` describes any active freeze.
     case began(RunBinding, freeze: String?)
-    /// An event as the journal has it. What follows from it the same machine works out at the other end.
+    /// A journal event.
+    ///
+    /// The client derives its effects with its own copy of the machine.
     case happened(kind: String, at: Instant, body: String)
     case printed(effect: EffectID, isError: Bool, text: String)
-    /// With what it left in doubt, if it did.
+    /// The run ended, with a description of anything left in doubt.
     case ended(RunOutcome, doubt: String?)
-    /// It stops where it is, and a person has to look.
+    /// The run was interrupted and needs an operator.
     case stopped(because: String)
-    /// It does not begin.
+    /// The run did not start.
     case refused(ControlFailure)
 }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an operator says to a run, from another terminal or to a store that nobody holds.
+/// An operator's request about a run, sent to the engine or applied to an idle store.
 package enum OperatorRequest: Hashable, Sendable, Codable {
     /// Asks for the question of an open gate. Without `step`, the run must have exactly one.
     case question(run: String, step: String?)

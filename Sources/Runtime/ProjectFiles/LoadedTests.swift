@@ -7,12 +7,12 @@ package import RunbookSource
 package import RunbookTesting
 package import RunbookYAML
 
-/// A file of tests with its runbook, and everything that is wrong with the two.
+/// A test file with its runbook and the diagnostics for both.
 package struct LoadedTests {
     package var files: [SourceFile] = []
     package var diagnostics: [Diagnostic] = []
     package var tests: TestFile?
-    /// The runbook's path, as far as the tests name one.
+    /// The runbook's path, if the test file names one.
     package var runbook: String?
     /// The paths of the runbooks that it calls.
     package var called: [String] = []
@@ -43,7 +43,7 @@ package struct LoadedTests {
         loaded.plan = file.plan
         loaded.called = file.files.map(\.path).filter { $0 != runbook }
         if let plan = file.plan, loaded.tests == nil, let draft {
-            // Nothing is run, so that everything is said now.
+            // Nothing will run, so report every error now.
             loaded.diagnostics = (loaded.diagnostics + draft.mistakes(against: plan)).inSourceOrder()
         }
         if file.plan == nil {

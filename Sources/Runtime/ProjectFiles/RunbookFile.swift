@@ -14,26 +14,26 @@ package import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
-/// A runbook's file with everything that is wrong with it, and its plan if nothing is.
+/// A runbook file with its diagnostics and, if it has no errors, its plan.
 package struct RunbookFile {
     package let file: SourceFile
     package private(set) var diagnostics: [Diagnostic]
     package let plan: Plan?
-    /// Where the names below `targets:` stand.
+    /// The locations of the names under `targets:`.
     var selections: [String: SourceSpan] = [:]
-    /// What it is called in a summary, if it is a configuration and no runbook at all.
+    /// The file's description in a summary, if it is a configuration instead of a runbook.
     package var configurationSummary: String?
-    /// The configuration that it is, if it is one without an error.
+    /// The loaded configuration, if the file is a valid configuration.
     package private(set) var configuration: LoadedConfiguration?
-    /// The files of the runbooks that it calls, as far as they were read.
+    /// The files of the called runbooks that were read.
     var called: [SourceFile] = []
-    /// Kept, because a command that ends need not take a tree of a million nodes apart.
+    /// The check result, retained so that an exiting command does not spend time freeing a tree of a million nodes.
     private var checked: CheckedRunbook?
 
-    /// Its text as a tree, if it is a runbook.
+    /// The YAML tree, if the file is a runbook.
     var root: YAMLNode? { self.checked?.root }
 
-    /// Every file that a diagnostic may be about.
+    /// Every file that a diagnostic may refer to.
     package var files: [SourceFile] {
         [self.file] + self.called
     }
@@ -43,7 +43,9 @@ package struct RunbookFile {
         self.diagnostics.contains { $0.code == Diagnostic.Code(100) }
     }
 
-    /// Reads, parses and compiles; an unreadable file is a diagnostic like any other mistake.
+    /// Reads, parses and compiles a runbook.
+    ///
+    /// An unreadable file is reported as a diagnostic.
     package static func load(_ path: String) -> RunbookFile {
         switch TextFile.read(path) {
         case .failure(let problem):
@@ -53,12 +55,12 @@ package struct RunbookFile {
         }
     }
 
-    /// Like ``load(_:)``; a configuration, a scenario or a file of tests is checked as such.
+    /// Loads a file like ``load(_:)``, but also recognizes and checks configurations, scenarios and test files.
     package static func loadToCheck(_ path: String, _ sources: ConfigurationSources) -> RunbookFile {
         guard case .success(let bytes) = TextFile.read(path) else {
             return self.load(path)
         }
-        // Most are runbooks, and a long one is read once.
+        // Most files are runbooks, so parse as a runbook first to read a large one only once.
         let asRunbook = YAMLDocument.parse(path: path, bytes: bytes)
         guard let root = asRunbook.root, root["runbook"] == nil else {
             return self.compile(asRunbook)
@@ -67,7 +69,7 @@ package struct RunbookFile {
         if kind == .tests || TestFileReader.isTestFile(root) {
             return self.checkTests(path)
         }
-        // Without its name a scenario looks like a configuration: both have a cluster.
+        // A scenario without its name looks like a configuration, because both have a cluster.
         if kind == .scenario || root["timeline"] != nil {
             return RunbookFile(
                 file: asRunbook.file,
@@ -81,7 +83,7 @@ package struct RunbookFile {
             return self.compile(asRunbook)
         }
         let document = YAMLDocument.parse(path: path, bytes: bytes, features: .configuration)
-        // Where files are checked, as in a repository, the secrets of channels need not be.
+        // Channel secrets need not be available where files are checked, such as in a repository.
         let loaded = SelfhealConfiguration.load(
             document,
             from: sources,
@@ -92,7 +94,7 @@ package struct RunbookFile {
         return self.of(checked, checked.files.first ?? document.file)
     }
 
-    /// A configuration with the files that it is put together from.
+    /// Wraps a configuration and the files that make it up.
     package static func of(_ loaded: LoadedConfiguration, _ file: SourceFile) -> RunbookFile {
         RunbookFile(
             file: file,
@@ -104,7 +106,8 @@ package struct RunbookFile {
         )
     }
 
-    /// With what the configuration lacks for the runbook, if it is one without an error.
+    /// Adds diagnostics for anything that the runbook needs and the configuration lacks, if the file is a valid
+    /// runbook.
     package func compared(with loaded: LoadedConfiguration) -> RunbookFile {
         guard let plan = self.plan, let configuration = loaded.configuration else {
             return self
@@ -160,7 +163,7 @@ package struct RunbookFile {
     }
 }
 
-/// Reads the files of called runbooks, and keeps them, so that a diagnostic can show their lines.
+/// Reads the files of called runbooks and retains them, so that diagnostics can show their lines.
 private final class CalledFiles: Sendable {
     private let state: Mutex<[String: SourceFile]> = Mutex([:])
 

@@ -14,7 +14,9 @@ import SelfhealEngine
 package enum RunbookFit {
     private static let noRun = RunID("none")
 
-    /// What does not fit of a plan that nobody starts now: its parameters have their defaults, and what an alert's label will say is not known yet.
+    /// Returns the preflight problems of a plan that is not being started.
+    ///
+    /// Parameters have their defaults, and values from alert labels are not known yet.
     package static func misfits(
         of plan: Plan,
         in runbook: RunbookFile,
@@ -26,7 +28,7 @@ package enum RunbookFit {
         return self.misfits(PlanPreview(of: binding), of: binding, in: runbook, configuration, incomplete: incomplete)
     }
 
-    /// A binding for a run that is not started: its parameters have their defaults.
+    /// Returns a binding with default parameters for a run that is not being started.
     package static func binding(
         of plan: Plan,
         requestedBy requester: PersonName,
@@ -58,7 +60,7 @@ package enum RunbookFit {
         )
         let roles = Set(configuration.inventory.nodes.flatMap(\.roles))
         let misfits = fit.misfits.filter { misfit in
-            // A role that is nearly one of those there are is a slip of the pen, whatever the runbook provides for.
+            // A role that closely resembles an existing one is a typo, even if the runbook handles an empty selection.
             let isMeant = misfit.word.map { DidYouMean.suggestion(for: $0, among: roles) == nil } ?? false
             return !(misfit.isWarning && isMeant && misfit.selection.map(runbook.counts) ?? false)
         }
@@ -101,7 +103,8 @@ extension Diagnostic {
 }
 
 extension RunbookFile {
-    /// Whether some expression asks how many nodes a selection has: who does provides for one that is empty.
+    /// Returns whether an expression reads the size of a selection, which indicates that the runbook handles an empty
+    /// one.
     fileprivate func counts(_ selection: String) -> Bool {
         self.root?.first { node in
             node.scalar.map { $0.text.contains("size(\(selection))") || $0.text.contains("\(selection).size()") }
@@ -109,7 +112,7 @@ extension RunbookFile {
         } != nil
     }
 
-    /// Where the word stands that does not fit, in the step or the selection that it is about.
+    /// Returns the location of the offending word in the step or selection that the problem refers to.
     fileprivate func place(of misfit: PreflightProblem) -> SourceSpan? {
         guard let word = misfit.word else {
             return nil
@@ -126,7 +129,7 @@ extension RunbookFile {
 }
 
 extension YAMLNode {
-    /// The first node of the tree, in the order of the text, that something holds for.
+    /// Returns the first node in source order that satisfies the predicate.
     fileprivate func first(where holds: (YAMLNode) -> Bool) -> YAMLNode? {
         if holds(self) {
             return self
@@ -141,7 +144,7 @@ extension YAMLNode {
 }
 
 extension SourceFile {
-    /// From a place to the end of its line's text.
+    /// Returns the span from a position to the end of the text on its line.
     fileprivate func firstWord(at place: Place) -> SourceSpan {
         let line = self.utf8Range(ofLine: place.line)
         let start = min(

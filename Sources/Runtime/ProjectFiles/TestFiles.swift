@@ -3,17 +3,19 @@
 
 import Glibc
 
-/// Finds the files of tests that a person means.
+/// Finds the test files that a path refers to.
 package enum TestFiles {
     package static let ending = ".test.yaml"
 
-    /// Folders below folders below folders: deeper than any repository keeps its runbooks.
+    /// The maximum directory depth, which is deeper than any repository keeps its runbooks.
     private static let depthLimit = 8
     private static let fileLimit = 10_000
 
-    /// A file of tests stands for itself, a runbook for the tests beside it, and a folder for all below it.
+    /// Resolves a path to test files.
     ///
-    /// - Returns: nothing when there is neither such a file nor such a folder, with the reason.
+    /// A test file resolves to itself, a runbook to the tests next to it, and a directory to all tests below it.
+    ///
+    /// - Returns: The files, or a failure with the reason if there is no such file or directory.
     package static func find(_ path: String) -> Result<[String], TextFile.Problem> {
         if self.isFolder(path) {
             var files: [String] = []
@@ -30,7 +32,7 @@ package enum TestFiles {
         return .success([beside])
     }
 
-    /// Where the tests of a runbook lie, if it has any; nothing for what is no runbook's file.
+    /// Returns the path where a runbook's tests would be, or `nil` if the path is not a runbook file.
     package static func beside(_ runbook: String) -> String? {
         guard !runbook.hasSuffix(self.ending), runbook.hasSuffix(".yaml") else {
             return nil
@@ -49,7 +51,7 @@ package enum TestFiles {
         }
     }
 
-    /// Sorted, so that a report does not depend on the file system.
+    /// Returns the directory's entries, sorted so that reports do not depend on the file system.
     package static func names(in folder: String) -> [String] {
         guard let stream = opendir(folder) else {
             return []

@@ -4,15 +4,17 @@
 import CLinux
 import Glibc
 
-/// Files that a person names: read whole, within a bound.
+/// Reads files named by the user, whole and up to a size limit.
 package enum TextFile {
     package struct Problem: Error {
         package let reason: String
-        /// Whether there is no such file.
+        /// Whether the file does not exist.
         package var isMissing = false
     }
 
-    /// Above what any of our formats allows, so that the format's own limit speaks first.
+    /// The size limit.
+    ///
+    /// It exceeds the limit of every format, so that the format's own limit is reported first.
     private static let sizeLimit = 64 << 20
 
     package static func read(_ path: String) -> Result<[UInt8], Problem> {
@@ -41,7 +43,9 @@ package enum TextFile {
         }
     }
 
-    /// Like ``read(_:)`` for a path that a file names rather than a person: a pipe or a device would be waited for.
+    /// Reads a file like ``read(_:)``, but refuses pipes and devices, which could block.
+    ///
+    /// Use it for paths that come from a file instead of the user.
     package static func readStored(_ path: String) -> Result<[UInt8], Problem> {
         var status = stat()
         guard stat(path, &status) == 0 else {
@@ -53,7 +57,7 @@ package enum TextFile {
         return self.read(path)
     }
 
-    /// What the file says, or nothing when it cannot be read any more.
+    /// Returns the file's contents, or an empty string if it can no longer be read.
     package static func text(of path: String) -> String {
         switch self.read(path) {
         case .success(let bytes): String(decoding: bytes, as: UTF8.self)
@@ -67,7 +71,7 @@ package enum TextFile {
 }
 
 extension TextFile {
-    /// The folder a file lies in, as its path names it.
+    /// Returns the directory part of a path.
     package static func folder(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else {
             return "."

@@ -9,7 +9,9 @@ import RunbookSource
 package import SelfhealConfiguration
 import SelfhealEngine
 
-/// What keeps a runbook from being watched, for `serve`, which then watches nothing, and for whoever wants to know before.
+/// Checks whether runbooks can be monitored.
+///
+/// `serve` monitors nothing if a check fails, and other commands run the same checks in advance.
 package enum WatchRules {
     package static func obstacle(toWatching plan: Plan, _ configuration: SelfhealConfiguration) -> String? {
         if let obstacle = plan.obstacleToWatching(configuration.watch) {
@@ -31,13 +33,16 @@ package enum WatchRules {
         }
     }
 
-    /// With the gate in front, the people and channels of `watch:` are compared with the configuration like a runbook's own.
+    /// Returns the plan with its entry gate, so that the approvers and channels under `watch:` are validated like the
+    /// runbook's own.
     package static func asked(_ plan: Plan, _ watch: MonitorSettings) -> Plan {
         plan.autonomy == .observe || watch.askFrom.isEmpty
             ? plan : plan.asking(watch.askFrom, for: watch.askFor, telling: watch.channels, because: "May it start?")
     }
 
-    /// What a window names and is not there: it would hold back nothing, and nobody would notice.
+    /// Returns a problem for each unknown name in a maintenance window.
+    ///
+    /// Such a window would silently suppress nothing.
     package static func problems(in windows: [MaintenanceWindow], runbooks: [String]) -> [String] {
         windows.flatMap { window -> [String] in
             let zone = SystemZones.knows(window.timezone) ? [] : ["unknown time zone '\(window.timezone)'"]
@@ -48,9 +53,10 @@ package enum WatchRules {
         }
     }
 
-    /// With what windows name that is not there, as far as this machine and the files of the runbooks tell.
+    /// Adds diagnostics for unknown names in maintenance windows, as far as this machine and the runbook files can
+    /// determine.
     ///
-    /// A runbook that cannot be read is complained about by whoever checks it, and may be the one that a window names.
+    /// A runbook that cannot be read is reported by its own check, and may be the one that a window names.
     package static func withMaintenanceChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
         var loaded = loaded
         for zone in loaded.windowNames.zones where !SystemZones.knows(zone.value) {
@@ -70,7 +76,7 @@ package enum WatchRules {
         return loaded
     }
 
-    /// With every runbook of the configuration that `serve` would not watch.
+    /// Adds a diagnostic for every configured runbook that `serve` would refuse to monitor.
     package static func withRunbooksChecked(_ loaded: LoadedConfiguration) -> LoadedConfiguration {
         guard let configuration = loaded.configuration else {
             return loaded
@@ -87,7 +93,7 @@ package enum WatchRules {
         return loaded
     }
 
-    /// The reasons why a watched runbook cannot work with this configuration, for `doctor`.
+    /// Returns the reasons why monitored runbooks cannot work with this configuration, for `doctor`.
     package static func findings(
         ofWatching configuration: SelfhealConfiguration,
         _ incomplete: [IncompleteChannel]

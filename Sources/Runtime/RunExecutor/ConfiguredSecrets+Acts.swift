@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 
 extension ConfiguredSecrets {
-    /// The action with values in the place of all references, and the values that it now holds.
+    /// Returns the action with all references replaced by their values, and the values used.
     func reveal(_ act: Action) throws(Missing) -> (act: Action, used: [Secret<String>]) {
         var used: [Secret<String>] = []
         func text(_ text: String) throws(Missing) -> String {

@@ -7,7 +7,7 @@ import RunPorts
 import RunVocabulary
 
 extension RunDriver.World {
-    /// Sends the act with its secrets in it, and takes them out of what comes back.
+    /// Sends the action with its secrets substituted, and masks them in the result.
     func carryOut(
         _ act: Action,
         in inventory: Inventory,
@@ -30,7 +30,7 @@ extension RunDriver.World {
         }
     }
 
-    /// The action with its configured secrets, and a world that masks them in the reply.
+    /// Returns the action with its configured secrets, and an environment that masks them in the reply.
     private func resolvingReferences(in act: Action) throws(ConfiguredSecrets.Missing) -> (Self, Action) {
         let (act, used) = try self.secrets.configured.reveal(act)
         var world = self
@@ -80,7 +80,7 @@ extension RunDriver.World {
 }
 
 extension Notice {
-    /// What approvers are told when a gate opens.
+    /// Creates the notice that approvers receive when a gate opens.
     init(asking gate: Gate, of run: RunID) {
         self.init(
             id: NoticeID("\(run)-\(gate.step)-gate"),

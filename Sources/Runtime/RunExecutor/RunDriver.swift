@@ -6,18 +6,20 @@ package import RunPlan
 package import RunPorts
 package import RunVocabulary
 
-/// Drives one run against the real world.
+/// Drives one run against real hosts.
 ///
-/// One task per run takes events from one inbox, and only that task touches the machine. The journal contract (ARCHITECTURE.md) is kept here
-/// and nowhere else:
+/// Each run has one task, which takes events from one inbox and is the only task that touches the machine. This type
+/// alone implements the journal contract in ARCHITECTURE.md:
 ///
-/// 1. An event is durable before what follows from it is done. The machine may be moved before the flush, because moving it touches nothing; if the
-///    flush fails, the moved machine is thrown away with the run.
-/// 2. *Began* is durable before the first byte of a command leaves. It shares the flush of the event that caused the command.
-/// 3. Effects run after the flush, in the order the machine gave them.
+/// - An event is durable before its effects start. The machine may advance before the flush, because that has no side
+///   effects. If the flush fails, the machine is discarded and the run stops.
+/// - The *began* record is durable before a command's first byte is sent. It shares the flush of the event that caused
+///   the command.
+/// - Effects start after the flush, in the order that the machine returned them.
 ///
-/// Of an event from which nothing follows the flush may wait a moment for company: the end of one of many commands, which its host would tell
-/// again if the engine ended before. A wide step then pays for a few flushes, not for one with each host.
+/// The flush of an event without effects may be delayed briefly for batching. This applies to the end of one of many
+/// commands, which its host would report again after a crash. A wide step then needs a few flushes instead of one per
+/// host.
 package struct RunDriver: Sendable {
     package struct World: Sendable {
         package var log: any RunLog
@@ -50,7 +52,7 @@ package struct RunDriver: Sendable {
         }
     }
 
-    /// How many events may wait; people and probes together never come near it.
+    /// The maximum number of queued events, far above what operators and probes produce.
     private static let inboxLimit = 10_000
 
     private let world: World
@@ -58,7 +60,9 @@ package struct RunDriver: Sendable {
     private let companyWindow: Duration
     package let handle: Handle
 
-    /// `companyWindow` is how long the end of a command waits for others to be flushed with it.
+    /// Creates a driver.
+    ///
+    /// `companyWindow` is how long the end of a command may wait to share a flush with others.
     package init(binding: RunBinding, world: World, companyWindow: Duration = .milliseconds(50)) {
         self.binding = binding
         self.world = world
@@ -66,7 +70,7 @@ package struct RunDriver: Sendable {
         self.handle = Handle(run: binding.run, limit: Self.inboxLimit)
     }
 
-    /// What other parts of the engine hold of a run: a way to put events in, and to look.
+    /// A handle through which other parts of the engine submit events to a run and inspect it.
     package struct Handle: Sendable {
         package let run: RunID
         fileprivate let inbox: RunInbox
@@ -76,29 +80,33 @@ package struct RunDriver: Sendable {
             self.inbox = RunInbox(limit: limit)
         }
 
-        /// Hands an event to the run; returns when it is durable and handled, or says that the run takes no more.
+        /// Submits an event, and returns once it is durable and handled.
+        ///
+        /// Returns `false` if the run accepts no more events.
         package func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async -> Bool {
             await self.inbox.submit(event)
         }
 
-        /// Takes no more events; whoever waits for an answer is told so.
+        /// Stops accepting events.
+        ///
+        /// Pending submissions return `false`.
         package func close() {
             self.inbox.close(showing: nil)
         }
 
-        /// The machine between two events, or as it ended; nothing when the run stopped without an end.
+        /// Returns the machine's current or final state, or `nil` if the run was interrupted.
         package func snapshot() async -> RunMachine? {
             await self.inbox.look()
         }
     }
 
-    /// Runs to the end, from the beginning or from where a journal left it.
+    /// Drives the run to its end, either from the start or from its journal.
     ///
     /// - Parameters:
-    ///   - history: the events of an earlier life, already durable.
-    ///   - refusal: why a run that has not begun must not begin.
-    /// - Returns: how the run came out.
-    /// - Throws: what the journal threw, or ``ReplayError``: the run stops where it is, and says so.
+    ///   - history: The durable events from before a restart.
+    ///   - refusal: The reason to refuse a run that has not started.
+    /// - Returns: The run's outcome.
+    /// - Throws: A journal error or ``ReplayError``. The run then stops where it is and reports that.
     package func run(history: [RunEvent] = [], refusal: String? = nil) async throws -> RunOutcome {
         var position = Position(machine: RunMachine(binding: self.binding))
         var ended: RunMachine?
@@ -122,7 +130,7 @@ package struct RunDriver: Sendable {
         let beginning = refusal.map { RunEvent.refused(reason: $0, at: now) } ?? .started(at: now)
         var batch: [Input] = [Input(history.isEmpty ? beginning : .resumed(at: now))]
         return try await withThrowingDiscardingTaskGroup { work in
-            // Only invitations to gates, and waits for company, can still be under way when a run ends.
+            // When a run ends, only approval requests and flush timers can still be running.
             defer { work.cancelAll() }
             while true {
                 try await self.take(batch, &position, &work)
@@ -136,7 +144,7 @@ package struct RunDriver: Sendable {
                     }
                     batch = await self.next(wakeAt: position.machine.wakeAt)
                     if batch.isEmpty {
-                        // Company is not waited for any longer, or somebody wants to look.
+                        // The batching window has ended, or a snapshot was requested.
                         try await self.write(&position, &work)
                     }
                 } while batch.isEmpty
@@ -144,24 +152,26 @@ package struct RunDriver: Sendable {
         }
     }
 
-    /// Where a run stands, in memory and on disk.
+    /// A run's progress, in memory and on disk.
     private struct Position {
         var machine: RunMachine
         /// The number of the record that comes next.
         var next: Int64 = 1
-        /// What the machine has taken and the journal has not.
+        /// The events that the machine has handled but that are not yet journaled.
         var held: [Step] = []
         private var heldSince = ContinuousClock.now
-        /// The commands under way whose hosts can be asked how they ended.
+        /// The running commands whose result can be recovered from their hosts' receipts.
         private var askable: Set<EffectID> = []
-        /// What the list of runs says of it; nothing until this engine has written it.
+        /// The status last written to the run list, or `nil` until this engine has written it.
         private var listed: RunStatus?
 
         init(machine: RunMachine) {
             self.machine = machine
         }
 
-        /// What the list of runs must say from now on, if that is anything new: each line rewritten is one more page to flush.
+        /// Returns the new status for the run list if it has changed.
+        ///
+        /// Each rewritten row is another page to flush.
         mutating func news(at moment: Instant) -> RunStatus? {
             let status = RunStatus(of: self.machine, at: moment)
             guard status.state != self.listed?.state || status.outcome != self.listed?.outcome else {
@@ -171,8 +181,9 @@ package struct RunDriver: Sendable {
             return status
         }
 
-        /// Takes note of what was decided, and says whether the flush of it may wait: others will come that need one, and nothing follows from
-        /// it, nor would be lost with it.
+        /// Records the steps, and returns whether their flush may wait.
+        ///
+        /// It may if they have no effects, can be recovered after a crash, and another flush will follow.
         mutating func mayWait(with steps: [Step], atMost window: Duration) -> Bool {
             if self.held.isEmpty {
                 self.heldSince = ContinuousClock.now
@@ -212,7 +223,7 @@ package struct RunDriver: Sendable {
         var effects: [RunEffect]
     }
 
-    /// How many events wait for company at most.
+    /// The maximum number of events that wait for a shared flush.
     private static let heldLimit = 500
 
     private struct Input {
@@ -225,7 +236,9 @@ package struct RunDriver: Sendable {
         }
     }
 
-    /// Moves the machine by a batch of events; makes them durable and starts what follows, unless that may wait.
+    /// Applies a batch of events to the machine.
+    ///
+    /// Unless the flush may wait, it then journals them and starts their effects.
     private func take(
         _ batch: [Input],
         _ position: inout Position,
@@ -259,7 +272,7 @@ package struct RunDriver: Sendable {
         try await self.write(&position, &work, answering: answers)
     }
 
-    /// Makes durable what is not yet, then starts what follows from it.
+    /// Journals the pending events, then starts their effects.
     private func write(
         _ position: inout Position,
         _ work: inout ThrowingDiscardingTaskGroup<any Error>,
@@ -287,7 +300,7 @@ package struct RunDriver: Sendable {
         }
     }
 
-    /// Waits for events, or for the moment at which the machine wants to be woken.
+    /// Waits for events or for the machine's next wake-up time.
     private func next(wakeAt: Instant?) async -> [Input] {
         let inbox = self.handle.inbox
         let clock = self.world.clock
@@ -301,7 +314,7 @@ package struct RunDriver: Sendable {
         let now = clock.now
         var inputs = waiting.map { entry in Input(entry.event(now), done: entry.done) }
         if let wakeAt, now >= wakeAt {
-            // What came after the moment must not begin anything that the moment ends.
+            // Handle the timer first, so that a later event cannot start something that the timer would have ended.
             inputs.insert(Input(.clockReached(at: now)), at: 0)
         }
         return inputs
@@ -313,7 +326,7 @@ package struct RunDriver: Sendable {
         let inventory = self.binding.inventory
         switch effect {
         case .act(let act):
-            // At once: the first byte leaves without waiting for a thread of the pool to be free.
+            // Start immediately, so that the first byte is sent without waiting for a free pool thread.
             work.addImmediateTask { [run = self.binding.run] in
                 let report = await world.carryOut(act, in: inventory) { output in
                     world.observer.printed(output, in: run)

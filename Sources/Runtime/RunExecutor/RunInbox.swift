@@ -5,7 +5,7 @@ import RunCore
 import RunVocabulary
 import Synchronization
 
-/// The one queue of a run: everything the world says arrives here, in the order it was said.
+/// A run's single event queue, which preserves arrival order.
 final class RunInbox: Sendable {
     struct Entry: Sendable {
         let event: @Sendable (Instant) -> RunEvent
@@ -17,9 +17,9 @@ final class RunInbox: Sendable {
         var waiter: CheckedContinuation<Void, Never>?
         var isClosed = false
         var wasWoken = false
-        /// Those who want to see the machine.
+        /// The callers that wait for a snapshot.
         var looks: [CheckedContinuation<RunMachine?, Never>] = []
-        /// The machine of a run that is over.
+        /// The final machine of an ended run.
         var last: RunMachine?
         var alarm: Task<Void, Never>?
         var alarmAt: Instant?
@@ -32,14 +32,16 @@ final class RunInbox: Sendable {
         self.limit = limit
     }
 
-    /// Puts in an event of the run's own work; there are never more of those than the machine asked for.
+    /// Enqueues the result of one of the run's own effects.
+    ///
+    /// No limit applies, because the machine bounds their number.
     func post(_ event: @escaping @Sendable (Instant) -> RunEvent) {
         self.add(Entry(event: event, done: nil), bounded: false)
     }
 
-    /// Puts in what a person said, and waits until it is durable and handled.
+    /// Enqueues an operator's event, and waits until it is durable and handled.
     ///
-    /// - Returns: whether the run took it; a run that is over, or whose inbox is full, does not.
+    /// - Returns: Whether the run accepted it. An ended run or a full inbox does not.
     func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async -> Bool {
         await withCheckedContinuation { continuation in
             let answer = OneAnswer(continuation)
@@ -86,7 +88,7 @@ final class RunInbox: Sendable {
         self.state.withLock { !$0.entries.isEmpty }
     }
 
-    /// Everything that waits; suspends until there is something, somebody wants to look, or the alarm rings.
+    /// Returns all queued entries, suspending until there is an entry, a snapshot request or an alarm.
     func take() async -> [Entry] {
         await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
             let isReady = self.state.withLock { state in
@@ -107,7 +109,7 @@ final class RunInbox: Sendable {
         }
     }
 
-    /// Rings once `sleep` returns; an alarm for another moment is taken back.
+    /// Sets the alarm to fire when `sleep` returns, and cancels any alarm for another time.
     func arm(_ moment: Instant, _ sleep: @escaping @Sendable () async -> Void) {
         let isArmed = self.state.withLock { $0.alarmAt == moment }
         guard !isArmed else {
@@ -127,7 +129,7 @@ final class RunInbox: Sendable {
         }
     }
 
-    /// Wakes whoever takes events, though there may be none.
+    /// Wakes the consumer, even if there are no events.
     func nudge() {
         self.state.withLock { state -> CheckedContinuation<Void, Never>? in
             state.wasWoken = true
@@ -147,10 +149,11 @@ final class RunInbox: Sendable {
         }?.resume()
     }
 
-    /// The machine between two events, everything it has taken being durable; nothing when the run stopped without an end, or when
-    /// too many are asking.
+    /// Returns a snapshot of the machine with all handled events durable, or `nil` if the run was interrupted or too
+    /// many callers are waiting.
     ///
-    /// It is handed over only when somebody asks: a copy that is kept would make each event copy what all steps before it left behind.
+    /// Snapshots are taken only on request, because a retained copy would force each event to copy all earlier step
+    /// results.
     func look() async -> RunMachine? {
         await withCheckedContinuation { (continuation: CheckedContinuation<RunMachine?, Never>) in
             let (isQueued, last, waiter) = self.state.withLock {
@@ -169,7 +172,7 @@ final class RunInbox: Sendable {
         }
     }
 
-    /// Shows the machine to everyone who asked.
+    /// Passes the machine to all waiting snapshot callers.
     func show(_ machine: RunMachine) {
         let looks = self.state.withLock { state in
             defer { state.looks = [] }
@@ -180,12 +183,12 @@ final class RunInbox: Sendable {
         }
     }
 
-    /// Takes no more; whoever waits for an answer gets a no.
+    /// Stops accepting events, and fails the pending submissions.
     ///
-    /// - Parameter machine: what is shown from now on; nothing when what it has taken may not be durable.
+    /// - Parameter machine: The snapshot to return from now on, or `nil` if its events may not be durable.
     func close(showing machine: RunMachine?) {
         let (entries, looks) = self.state.withLock { state -> ([Entry], [CheckedContinuation<RunMachine?, Never>]) in
-            // Closed a second time, it goes on showing what it showed.
+            // A second close keeps the first snapshot.
             state.last = state.isClosed ? state.last : machine
             state.isClosed = true
             state.alarm?.cancel()
@@ -199,7 +202,7 @@ final class RunInbox: Sendable {
         for look in looks {
             look.resume(returning: machine)
         }
-        // Dropping an entry drops its answer, which then says no.
+        // Dropping an entry completes its submission with `false`.
         _ = consume entries
     }
 }

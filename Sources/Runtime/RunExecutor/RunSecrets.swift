@@ -5,28 +5,30 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// The secret parameters of one run, held in memory alone.
+/// The secret parameters of one run, held only in memory.
 ///
-/// The machine knows their names. Only here are they put into an act, right before it is sent, and taken out of what comes back: a script
-/// that prints its environment must not write a secret into the journal.
+/// The machine knows only their names. This type substitutes them into an action right before it is sent, and masks
+/// them in the result, so that a script that prints its environment does not leak a secret into the journal.
 package struct RunSecrets: Sendable {
     private let values: [String: Secret<String>]
     private let mask: SecretMask
     /// The secrets of the configuration that this run may use.
     package var configured = ConfiguredSecrets()
 
-    /// Makes a book that also masks `others`, which no parameter names.
+    /// Creates a set of secrets that also masks `others`, which belong to no parameter.
     package init(_ values: [String: Secret<String>] = [:], masking others: [Secret<String>] = []) {
         self.values = values
         self.mask = SecretMask((Array(values.values) + others).flatMap { Self.spellings(of: $0.reveal()) })
     }
 
-    /// This book, also masking the configured secrets that one action was sent with.
+    /// Returns a copy that also masks the configured secrets that one action was sent with.
     func masking(_ others: [Secret<String>]) -> RunSecrets {
         others.isEmpty ? self : RunSecrets(self.values, masking: others)
     }
 
-    /// As it is, and as servers write it in JSON, from where an expression would get it back: some escape slashes, what is no ASCII, or the signs of HTML.
+    /// Returns the secret and its JSON encodings, from which an expression could recover it.
+    ///
+    /// Servers may escape slashes, non-ASCII characters or HTML characters.
     private static func spellings(of secret: String) -> Set<String> {
         let json = String(JSON.string(secret).text.unicodeScalars.dropFirst().dropLast())
         func escaping(_ isEscaped: (Unicode.Scalar) -> Bool) -> String {
@@ -39,7 +41,7 @@ package struct RunSecrets: Sendable {
         return Set([secret] + all + all.map { $0.replacing("/", with: "\\/") })
     }
 
-    /// The act as it is sent, or the name of a secret that is not known.
+    /// Returns the action with its secrets substituted, or the name of a missing secret.
     func reveal(_ act: Action) -> Result<Action, Missing> {
         var act = act
         act.holdsSecrets = act.holdsSecrets || act.variables.contains { !$0.pieces.isEmpty }
@@ -88,7 +90,7 @@ package struct RunSecrets: Sendable {
         return revealed
     }
 
-    /// For the output of one command, as it comes.
+    /// Returns a mask for one command's streamed output.
     func streamMask() -> StreamMask {
         StreamMask(self.mask)
     }
@@ -111,10 +113,10 @@ package struct RunSecrets: Sendable {
 }
 
 extension RunSecrets {
-    /// Of a longer text the end may have been cut off, and half a secret with it.
+    /// A text longer than this may have been truncated in the middle of a secret.
     private static let longestWhole = 1_024
 
-    /// What was seen, without the secrets in it: a server may show what it was sent.
+    /// Masks the secrets in probe reports, because a server may echo what it was sent.
     func mask(_ reports: [ProbeReport]) -> [ProbeReport] {
         guard !self.mask.isEmpty else {
             return reports
@@ -148,7 +150,7 @@ extension RunSecrets {
 }
 
 extension Action {
-    /// Everything in it that may be given a secret.
+    /// All values of the action that can contain a secret.
     fileprivate var variables: [Variable] {
         let setting = self.setting.environment + [self.setting.input].compactMap { $0 }
         switch self.command {

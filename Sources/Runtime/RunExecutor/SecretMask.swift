@@ -5,15 +5,15 @@ import RunCore
 import RunVocabulary
 import Synchronization
 
-/// Takes secrets out of text that came back: as they are, and in the forms in which programs like to print them.
+/// Masks secrets in output, both verbatim and in common encodings.
 ///
-/// Base64, hexadecimal digits and percent-encoding are known; what a program encrypts, cuts up or turns round is not.
+/// It recognizes Base64, hexadecimal and percent-encoding, but not secrets that a program encrypts, splits or reverses.
 struct SecretMask: Sendable {
     static let placeholder = Array("<secret>".utf8)
-    /// Shorter ones are not taken out: they would be found everywhere.
+    /// Shorter secrets are not masked, because they would match everywhere.
     static let shortest = 4
 
-    /// Longest first, so that no secret is found inside another.
+    /// The patterns, longest first, so that a short secret does not match inside a longer one.
     private let needles: [[UInt8]]
     private let firstBytes: Set<UInt8>
 
@@ -44,9 +44,9 @@ struct SecretMask: Sendable {
         return String(decoding: masked + rest, as: UTF8.self)
     }
 
-    /// The text without the secrets in it; beside a place where something was left out, half a secret is taken out, too.
+    /// Masks the secrets in a text, including partial secrets next to a truncation marker.
     ///
-    /// Of a text that is cut and has no mark of that, the end was left out.
+    /// If `isCut` is set and there is no marker, the end of the text was truncated.
     func maskCut(_ text: String, isCut: Bool = false) -> String {
         guard !self.isEmpty else {
             return text
@@ -62,12 +62,12 @@ struct SecretMask: Sendable {
         return String(decoding: masked, as: UTF8.self)
     }
 
-    /// What may be the beginning of a secret, before a place where something was left out.
+    /// Masks the possible start of a secret before a truncation.
     static func withoutBeginning(_ rest: [UInt8]) -> [UInt8] {
         rest.count < self.shortest ? rest : self.placeholder
     }
 
-    /// The bytes behind a place where something was left out, without the end of a secret that they may begin with.
+    /// Masks the possible end of a secret after a truncation.
     func withoutEnd(_ bytes: [UInt8]) -> [UInt8] {
         guard let cut = self.endOfSecret(at: bytes), cut >= Self.shortest else {
             return bytes
@@ -75,7 +75,7 @@ struct SecretMask: Sendable {
         return Self.placeholder + bytes[cut...]
     }
 
-    /// The bytes without the secrets in them, and from their end what may be the beginning of one.
+    /// Returns the masked bytes, and the trailing bytes that may be the start of a secret.
     func mask(_ bytes: [UInt8]) -> (masked: [UInt8], rest: [UInt8]) {
         var masked: [UInt8] = []
         masked.reserveCapacity(bytes.count)
@@ -100,7 +100,7 @@ struct SecretMask: Sendable {
         return (masked, [])
     }
 
-    /// How many bytes of the beginning are the end of a secret.
+    /// Returns the number of leading bytes that match the end of a secret.
     private func endOfSecret(at bytes: [UInt8]) -> Int? {
         var longest: Int?
         for needle in self.needles {
@@ -134,7 +134,7 @@ struct SecretMask: Sendable {
                 encodings += ["%20", "+"].map { self.percentEncoded(bytes, keeping: kept, blank: $0, digits) }
             }
         }
-        // Whatever comes before or after it, whole groups of three bytes look the same; the first may be cut off.
+        // Whole three-byte groups encode the same in any context, so cover all three alignments.
         for skipped in 0..<3 {
             let whole = bytes.dropFirst(skipped)
             let groups = Array(whole.prefix(whole.count / 3 * 3))
@@ -157,7 +157,8 @@ struct SecretMask: Sendable {
         bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
     }
 
-    /// What libraries leave as it is besides letters and digits: by RFC 3986, in forms, in Python's `quote`, in Go's paths, and in JavaScript.
+    /// The characters besides letters and digits that encoders leave unescaped: RFC 3986, HTML forms, Python's `quote`,
+    /// Go's paths and JavaScript.
     private static let keptSigns = [
         "", "-._~", "-._", "-._*", "-._~/", "-._~$&+:=@", "-._~!*'()", "-._~!*'();/?:@&=+$,#",
     ]
@@ -180,12 +181,12 @@ struct SecretMask: Sendable {
     }
 }
 
-/// Takes secrets out of output that comes in pieces: a secret may be cut by two of them.
+/// Masks secrets in streamed output, where a secret may span two chunks.
 final class StreamMask: Sendable {
     private struct Held {
-        /// What may be the beginning of a secret.
+        /// The trailing bytes that may be the start of a secret.
         var rest: [UInt8] = []
-        /// Whether something was left out right before what comes next.
+        /// Whether output was omitted right before the next chunk.
         var isCut = false
     }
 
@@ -196,9 +197,9 @@ final class StreamMask: Sendable {
         self.mask = mask
     }
 
-    /// What may be shown now; empty when all of it must wait for what comes next.
+    /// Returns the text that is safe to show now, which is empty if all of it must wait for the next chunk.
     ///
-    /// `CommandReport.gap` comes by itself where something was left out.
+    /// `CommandReport.gap` arrives as a separate chunk where output was omitted.
     func pass(_ text: String, isError: Bool) -> String {
         guard !self.mask.isEmpty else {
             return text
@@ -216,7 +217,7 @@ final class StreamMask: Sendable {
         }
     }
 
-    /// What was held back and turned out to be no secret.
+    /// Returns the buffered text that turned out not to be a secret.
     func finish(isError: Bool) -> String {
         let held = self.held.withLock { $0.removeValue(forKey: isError) }
         return String(decoding: held?.rest ?? [], as: UTF8.self)

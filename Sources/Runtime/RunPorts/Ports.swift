@@ -5,16 +5,16 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// Keeps what happened to runs.
+/// The journal of runs.
 ///
-/// `append` returns when the events are on disk and will survive a power cut; an event is handled only then. After a failure nothing is
-/// known about the batch, and every further call fails: a journal that lost something must not go on as if it had not.
+/// `append` returns once the events would survive a power loss, and only then are they handled. After a failure the
+/// batch's state is unknown and every further call fails, because a journal that may have lost data must not continue.
 package protocol RunLog: Sendable {
-    /// Makes the events durable, together with what a list of runs says of this one from now on, if that is anything new.
+    /// Persists the events, together with the run's new status if it has changed.
     func append(_ events: [RunEvent], to run: RunID, from sequence: Int64, update: RunStatus?) async throws
 }
 
-/// What a list of runs shows without reading their journals.
+/// The status that a run list shows without reading journals.
 package struct RunStatus: Hashable, Sendable {
     package var state: RunState
     package var outcome: RunOutcome?
@@ -28,7 +28,7 @@ package struct RunStatus: Hashable, Sendable {
 }
 
 extension RunStatus {
-    /// What a machine shows of itself after its last event.
+    /// Derives the status from a machine after its last event.
     package init(of machine: RunMachine, at moment: Instant) {
         let state: RunState
         if machine.outcome != nil {
@@ -44,31 +44,33 @@ extension RunStatus {
 
 package enum RunState: String, Hashable, Sendable, CaseIterable {
     case running = "running"
-    /// It has not begun: another run holds what it locks.
+    /// The run has not started, because another run holds one of its locks.
     case waitingForLock = "waiting_for_lock"
     case waitingForApproval = "waiting_for_approval"
     case inDoubt = "in_doubt"
     case ended = "ended"
-    /// It has ended, and what became of one of its acts is for a person to settle.
+    /// The run has ended, and an operator must resolve one of its actions.
     case endedInDoubt = "ended_in_doubt"
-    /// Its journal contradicts its plan; nothing more is done for it.
+    /// The run's journal contradicts its plan, so it cannot continue.
     case stopped = "stopped"
 }
 
-/// Sends commands, once.
+/// Sends commands at most once.
 ///
-/// Implementations end a command when its time is up and say truthfully what is known: a report of `notSent` means that not a byte of it ran
-/// and never will, and everything that cannot be told is `inDoubt`.
+/// An implementation kills a command at its timeout. It reports `notSent` only if the command has not run and never
+/// will, and reports `inDoubt` whenever the outcome is unknown.
 package protocol CommandRunner: Sendable {
-    /// Carries the command out and answers when it has ended.
+    /// Executes the command and returns when it has ended.
     func run(
         _ act: Action,
         on node: Node?,
         onOutput: @escaping @Sendable (CommandOutput) -> Void
     ) async -> CommandReport
-    /// Finds out what became of a command that began in an earlier life; waits for it when it still runs.
+    /// Finds the outcome of a command that began before an engine restart, and waits for it if it is still running.
     func inquire(_ act: Action, on node: Node?) async -> CommandReport
-    /// Ends the command and everything in its session; the answer comes as the report of `run` or `inquire`.
+    /// Stops the command and its whole session.
+    ///
+    /// The result arrives as the report of `run` or `inquire`.
     func stop(_ effect: EffectID) async
 }
 
@@ -84,20 +86,24 @@ package struct CommandOutput: Hashable, Sendable {
     }
 }
 
-/// Looks, and changes nothing.
+/// Runs read-only probes.
 package protocol ProbeRunner: Sendable {
-    /// One report for each target, in the order of the targets; a target that could not be asked has its problem in the report.
+    /// Returns one report per target, in target order.
+    ///
+    /// A target that could not be probed has a `problem` in its report.
     func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport]
-    /// The facts of nodes, each by all of its monitors.
+    /// Returns the facts of nodes, each merged from all its monitors.
     func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport]
-    /// The facts of one node by the monitor of this name; within its own time if no other is given.
+    /// Returns the facts of one node from the named monitor.
+    ///
+    /// The timeout defaults to the monitor's own.
     func look(
         at node: NodeName,
         by monitor: String,
         in inventory: Inventory,
         within time: Milliseconds?
     ) async -> ProbeReport
-    /// Where tasks that do nothing but look change threads least; nothing where it is all the same.
+    /// The executor on which probe tasks switch threads least, or `nil` for no preference.
     var executor: (any TaskExecutor)? { get }
 }
 
@@ -114,13 +120,15 @@ extension ProbeRunner {
     }
 }
 
-/// Tells people.
+/// Sends notifications.
 package protocol Notifier: Sendable {
-    /// One delivery for each channel of the notice.
+    /// Sends a notice, and returns one delivery for each of its channels.
     func tell(_ notice: Notice, of binding: RunBinding, at moment: Instant) async -> [Delivery]
 }
 
-/// What the executor shows while it works; looking must never slow the run down.
+/// Observes a run's progress.
+///
+/// An observer must never slow the run down.
 package protocol RunObserver: Sendable {
     func happened(_ event: RunEvent, in run: RunID)
     func decided(_ effect: RunEffect, at moment: Instant, in run: RunID)

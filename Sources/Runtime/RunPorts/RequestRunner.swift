@@ -4,24 +4,26 @@
 package import RunCore
 package import RunVocabulary
 
-/// Sends requests over HTTP from the engine itself.
+/// Sends HTTP requests from the engine itself.
 ///
-/// A status is reported as an exit status. What is reported for a request that got no complete answer must be true: `notSent` only if not a
-/// byte of it can have been acted upon, `inDoubt` whenever the other side may have acted and the act changes the world. A request that only
-/// reads, or is safe to repeat, and was not answered has ended with the status 0.
+/// The HTTP status is reported as an exit status. Without a complete response, the report is `notSent` only if the
+/// server cannot have acted, and `inDoubt` if it may have acted on a mutating request. An unanswered request that is
+/// read-only or safe to repeat ends with status 0.
 package protocol RequestRunner: Sendable {
     func send(_ act: Action) async -> CommandReport
-    /// Finds out what became of a request that was sent in an earlier life.
+    /// Finds the outcome of a request that was sent before an engine restart.
     ///
-    /// There is no receipt to ask for: only what may be repeated, or has an idempotency key, is sent again.
+    /// Requests have no receipts, so only those that are repeatable or have an idempotency key are sent again.
     func inquire(_ act: Action) async -> CommandReport
-    /// Ends the request, if it is one that is under way; the answer comes as the report of `send` or `inquire`.
+    /// Stops a request.
     ///
-    /// - Returns: whether it was.
+    /// The result arrives as the report of `send` or `inquire`.
+    ///
+    /// - Returns: Whether the request was in progress.
     func stop(_ effect: EffectID) async -> Bool
 }
 
-/// Of an engine that sends none.
+/// The runner of an engine that sends no requests.
 package struct NoRequests: RequestRunner {
     package init() {}
 

@@ -1,17 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that was sent to us and asks for a runbook.
+/// A received alert that triggers a runbook.
 package struct AlertRow: Hashable, Sendable {
     package var runbook: String
     package var subject: String
-    /// Tells one incident about a subject from the next.
+    /// Distinguishes incidents with the same subject.
     package var began: String
     /// Milliseconds UTC.
     package var at: Int64
     /// JSON text; the store does not look inside.
     package var body: String
-    /// Who named the delivery, where `began` is that name: the same one again is known, whatever its subject.
+    /// The deduplication scope, if `began` is a sender-chosen delivery id.
+    ///
+    /// A repeated id is a duplicate regardless of its subject.
     package var delivery: String?
     /// Whether its sender repeats it: a repeat replaces the body of the waiting row, or replaces an expired row.
     package var isRepeated = false
@@ -33,12 +35,12 @@ package struct AlertRow: Hashable, Sendable {
     }
 }
 
-/// Word that something is over.
+/// A notification that an alert has resolved.
 package struct AlertEnd: Sendable {
     package let subject: String
-    /// What counts as taken before from now on.
+    /// The alerts to treat as duplicates from now on.
     package let known: [AlertRow]
-    /// By which this very word is known again, where it says nothing of the incident that it is about.
+    /// A row for deduplicating this notification itself, if it does not identify its incident.
     package let delivery: AlertRow?
     /// The runbooks for which the next alert with this subject counts as new, because the sender gives no start time.
     package let reopens: [String]
@@ -59,7 +61,7 @@ package struct AlertEnd: Sendable {
     }
 }
 
-/// An alert as it was taken, with its place in the store.
+/// An accepted alert with its row number.
 package struct StoredAlert: Hashable, Sendable {
     package var number: Int64
     package var row: AlertRow

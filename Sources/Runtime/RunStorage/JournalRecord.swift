@@ -1,18 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One event of one run, as it lies in the store.
+/// One stored event of a run.
 ///
-/// The store does not look inside `body`: what an event means is the core's business. It only promises that
-/// records come back in the order, and with the bytes, in which they were appended.
+/// The store does not interpret `body`. It only guarantees that records are returned in their original order and with
+/// their original bytes.
 package struct JournalRecord: Hashable, Sendable {
     /// The run's identifier, as text.
     package var run: String
     /// The position within the run: 1 for the first record, and no gaps.
     package var sequence: Int64
-    /// When the event happened, in milliseconds UTC.
+    /// The time of the event, in Unix milliseconds.
     package var at: Int64
-    /// What kind of event it is, spelled out.
+    /// The name of the event's kind.
     package var kind: String
     /// JSON text in UTF-8.
     package var body: [UInt8]
@@ -26,7 +26,7 @@ package struct JournalRecord: Hashable, Sendable {
     }
 }
 
-/// Sizes at which the journal says no.
+/// The journal's size limits.
 package enum JournalLimits {
     /// Bytes in one record's body.
     package static let bodyBytes = 1 << 20
@@ -38,19 +38,24 @@ package enum JournalLimits {
     package static let recordsPerAppend = 1_000
     /// Bytes in the bodies of one call; larger batches are refused.
     package static let bytesPerAppend = 16 << 20
-    /// Records that share one transaction; what is left waits for the next.
+    /// Records in one transaction.
+    ///
+    /// The rest wait for the next.
     package static let recordsPerTransaction = 1_000
     /// Bytes that share one transaction, unless a single call has more.
     package static let bytesPerTransaction = 16 << 20
-    /// Calls waiting for the writer; at the limit further callers wait before they hand their work over.
+    /// Calls queued for the writer.
+    ///
+    /// Further callers wait before submitting their work.
     package static let pendingCalls = 10_000
-    /// Milliseconds that a flush with new alerts waits for their answers at most.
+    /// The maximum time in milliseconds that a flush with new alerts waits for their answers.
     package static let answerMilliseconds = 20
-    /// Records that one read returns at most; a reader asks again from where it stopped.
+    /// Records per read.
+    ///
+    /// A reader continues from where it stopped.
     package static let recordsPerRead = 10_000
     /// Bytes in bodies after which a read stops early.
     package static let bytesPerRead = 64 << 20
-    /// Runs that a listing of the latest returns at most.
     package static let runsPerListing = 10_000
     /// Bytes in a plan, and in a runbook's source text.
     package static let planBytes = 16 << 20
@@ -60,6 +65,6 @@ package enum JournalLimits {
     package static let rememberedRuns = 20_000
     /// Seconds that a statement waits for a foreign process that holds the database.
     package static let busySeconds = 5.0
-    /// Pages in the write-ahead log after which the writer folds them into the database.
+    /// Pages in the write-ahead log that trigger a checkpoint.
     package static let checkpointPages = 1_000
 }

@@ -1,13 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which runs may be forgotten.
+/// The retention policy that selects runs for pruning.
 package struct RetentionPolicy: Hashable, Sendable {
-    /// Nothing that ended since this moment (milliseconds UTC) is forgotten, whatever else holds.
+    /// Only runs that ended before this time, in Unix milliseconds, may be pruned.
     package var endedBefore: Int64
-    /// Runs that ended before this moment are forgotten; without it age alone forgets nothing.
+    /// Runs that ended before this time are pruned.
+    ///
+    /// If it is `nil`, there is no age limit.
     package var olderThan: Int64?
-    /// Beyond so many, the oldest are forgotten; without it number alone forgets nothing.
+    /// The oldest runs beyond this count are pruned.
+    ///
+    /// If it is `nil`, there is no count limit.
     package var keeping: Int?
 
     package init(endedBefore: Int64, olderThan: Int64? = nil, keeping: Int? = nil) {
@@ -17,11 +21,11 @@ package struct RetentionPolicy: Hashable, Sendable {
     }
 }
 
-/// What one slice of forgetting did.
+/// The result of one pruning step.
 package struct PruneResult: Hashable, Sendable {
-    /// The runs of which nothing is left, by their identifiers.
+    /// The identifiers of the runs that were completely removed.
     package var forgotten: [String] = []
-    /// Whether there is nothing more to forget.
+    /// Whether there is nothing more to prune.
     package var isDone = false
 
     package init(forgotten: [String] = [], isDone: Bool = false) {

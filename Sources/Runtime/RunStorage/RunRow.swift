@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A run's fixed facts and its latest state, without the texts it was started from.
+/// A run's immutable fields and latest state, without its plan and source.
 ///
 /// Everything but `state`, `outcome` and `updatedAt` is fixed when the run is created.
 package struct RunSummary: Hashable, Sendable {
@@ -10,7 +10,7 @@ package struct RunSummary: Hashable, Sendable {
     package var runbook: String
     package var title: String
     package var planDigest: String
-    /// Who or what asked for the run.
+    /// The operator or trigger that requested the run.
     package var requestedBy: String
     /// Milliseconds UTC.
     package var createdAt: Int64
@@ -19,7 +19,9 @@ package struct RunSummary: Hashable, Sendable {
     /// The names of the locks the run takes; a name contains no line break.
     package var locks: [String]
     package var state: String
-    /// How the run ended; `nil` while it is unfinished, which is what recovery asks for.
+    /// The run's outcome, or `nil` while it is unfinished.
+    ///
+    /// Recovery selects runs by this field.
     package var outcome: String?
     /// Milliseconds UTC.
     package var updatedAt: Int64
@@ -56,11 +58,11 @@ package struct RunSummary: Hashable, Sendable {
 /// A run with the exact plan it is pinned to and the text that plan was compiled from.
 package struct RunRow: Hashable, Sendable {
     package var summary: RunSummary
-    /// Canonical JSON of what the run is pinned to, but for the inventory.
+    /// The run's binding as canonical JSON, without the inventory.
     package var plan: [UInt8]
-    /// The runbook as its author wrote it.
+    /// The runbook's source text.
     package var source: String
-    /// The nodes as they were when the run began; nothing for runs whose plan has them, as earlier versions wrote it.
+    /// The inventory at the start of the run, or `nil` for runs of earlier versions, whose plan contains it.
     package var inventory: SharedText?
 
     package init(summary: RunSummary, plan: [UInt8], source: String, inventory: SharedText? = nil) {
@@ -71,9 +73,9 @@ package struct RunRow: Hashable, Sendable {
     }
 }
 
-/// A text that one run after the other is written down with, and that the store keeps once.
+/// A text that many runs share and that the store keeps only once.
 package struct SharedText: Hashable, Sendable {
-    /// Of the body; equal digests are equal bodies.
+    /// The digest of the body, which identifies it.
     package var digest: String
     package var body: String
 
@@ -83,7 +85,7 @@ package struct SharedText: Hashable, Sendable {
     }
 }
 
-/// What changes about a run together with the records that changed it.
+/// A change to a run's state, written together with the records that caused it.
 package struct RunUpdate: Hashable, Sendable {
     package var run: String
     package var state: String
@@ -99,14 +101,14 @@ package struct RunUpdate: Hashable, Sendable {
     }
 }
 
-/// Which runs a listing should hold.
+/// Selects the runs for a listing.
 package enum RunFilter: Hashable, Sendable {
     /// Every run without an outcome, oldest first.
     case unfinished
-    /// Every run of which this was written last, oldest first.
+    /// Every run in this state, oldest first.
     case inState(String)
     /// The newest runs, newest first; at most ``JournalLimits/runsPerListing``.
     case latest(Int)
-    /// Runs whose identifier starts so, newest first; at most ``JournalLimits/runsPerListing``.
+    /// Runs whose identifier has this prefix, newest first; at most ``JournalLimits/runsPerListing``.
     case identifierPrefix(String)
 }

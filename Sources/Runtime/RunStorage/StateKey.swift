@@ -52,7 +52,7 @@ extension Store {
     }
 }
 
-/// A value that outlives restarts, under its name.
+/// A named value that persists across restarts.
 package struct StoreSetting: Hashable, Sendable {
     package var key: String
     package var value: String

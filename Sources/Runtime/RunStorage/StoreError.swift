@@ -1,36 +1,40 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why the store could not do what was asked.
+/// An error from the store.
 package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
-        /// Another engine owns this folder; its process if it could be read.
+        /// Another engine holds this directory.
+        ///
+        /// Its pid is included if it could be read.
         case heldByAnotherEngine(pid: Int32?)
-        /// The folder is a link, belongs to somebody else, or others may write in it.
+        /// The directory is a link, belongs to another user, or is writable by others.
         case unsafeFolder
-        /// The folder or a file in it could not be created or opened.
+        /// The directory or a file in it could not be created or opened.
         case cannotOpen
-        /// There is no store in this folder yet.
+        /// There is no store in this directory yet.
         case noStore
         /// The file is not a Selfheal store.
         case foreignFile
         case schemaTooNew(found: Int, known: Int)
         case schemaTooOld(found: Int, known: Int)
-        /// SQLite did not accept a setting that durability rests on.
+        /// SQLite rejected a setting that durability depends on.
         case notDurable
-        /// The disk said no; the store accepts nothing more. See ``GroupCommitter``.
+        /// A write failed, and the store accepts no more.
+        ///
+        /// See ``GroupCommitter``.
         case writeFailed(WriteFailure)
         case readFailed
         /// The records do not follow the run's last one; that run must stop.
         case sequenceConflict(run: String, expected: Int64, found: Int64)
-        /// What is read back is not what was written, or part of it is gone.
+        /// A record is corrupt or missing.
         case corrupt(run: String, sequence: Int64)
         case unknownRun(String)
         case duplicateRun(String)
         /// The alert that a run should answer has an answer already.
         case alertAnswered
         case ambiguousRun(prefix: String)
-        /// A value that the store does not take: too long, empty, not text.
+        /// A value is too long, empty or not text.
         case invalid
         /// The store was opened for reading.
         case readOnly
@@ -49,7 +53,7 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package var code: Code
-    /// What happened and what an operator can do about it, with the path or run named.
+    /// A description of the error and what an operator can do about it, including the path or run.
     package var message: String
 
     package init(_ code: Code, _ message: String) {

@@ -4,7 +4,7 @@
 import GRDB
 import RunStorage
 
-/// How the two kinds of connection are set up.
+/// Opens and configures the two kinds of connection.
 enum Connection {
     /// The one connection that writes and checkpoints.
     static func writing(to path: String, pageLimit: Int?) throws -> DatabaseQueue {
@@ -12,10 +12,9 @@ enum Connection {
         configuration.journalMode = .wal
         let database = try DatabaseQueue(path: path, configuration: configuration)
         try database.writeWithoutTransaction { database in
-            // Only now: turning on WAL makes GRDB lower this to NORMAL, whatever it was before, and then a
-            // commit is not flushed.
+            // Set this after enabling WAL, because GRDB then lowers it to NORMAL, which does not flush commits.
             try database.execute(sql: "PRAGMA synchronous = FULL")
-            // The writer does it behind a commit, see LogKeeper.
+            // The writer checkpoints after its commits; see `WALCheckpointer`.
             try database.execute(sql: "PRAGMA wal_autocheckpoint = 0")
             if let pageLimit {
                 try database.execute(sql: "PRAGMA max_page_count = \(pageLimit)")
@@ -26,7 +25,7 @@ enum Connection {
         return database
     }
 
-    /// A connection that cannot write and never checkpoints, so it may stand beside an engine's.
+    /// Opens a read-only connection that never checkpoints, so it is safe beside a running engine.
     static func reading(from path: String) throws -> DatabaseQueue {
         var configuration = self.common(label: "selfheal.reader")
         configuration.readonly = true
@@ -49,13 +48,13 @@ enum Connection {
         var configuration = Configuration()
         configuration.label = label
         configuration.busyMode = .timeout(JournalLimits.busySeconds)
-        // Mapped files turn an I/O error into a signal, and were part of a corruption seen with WAL.
+        // Memory mapping turns I/O errors into signals, and has been involved in WAL corruption.
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA mmap_size = 0") }
         return configuration
     }
 }
 
-/// The settings that durability rests on, as SQLite reports them.
+/// The settings that durability depends on, as SQLite reports them.
 package struct Durability: Hashable, Sendable {
     package var journalMode: String
     /// 2 is FULL: the log is flushed with every commit.

@@ -3,8 +3,10 @@
 
 import Synchronization
 
-/// States in which no run of the store is, as its one engine knows: whether a run has left something in doubt is asked before each begins, and to
-/// look through thousands of runs for none takes longer than all the rest.
+/// Caches the states that no run in the store has.
+///
+/// The engine checks for runs in doubt before each start, and scanning thousands of runs for none would dominate that
+/// cost.
 final class EmptyStateCache: Sendable {
     private struct State {
         var absent: Set<String> = []
@@ -21,7 +23,7 @@ final class EmptyStateCache: Sendable {
         self.state.withLock { $0.changes }
     }
 
-    /// No run was found in it, and since then none was brought into any.
+    /// Records that no run has this state, unless a state has changed since the query.
     func add(_ name: String, since changes: Int) {
         self.state.withLock { state in
             if state.changes == changes {
@@ -30,7 +32,9 @@ final class EmptyStateCache: Sendable {
         }
     }
 
-    /// Called before a run is brought into a state, and again once that is durable: who read in between may have read either.
+    /// Invalidates a state.
+    ///
+    /// Call it before a run enters the state and again once that is durable, because a read in between may see either.
     func remove(_ name: String?) {
         self.state.withLock { state in
             if let name {

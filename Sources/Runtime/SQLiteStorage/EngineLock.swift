@@ -5,10 +5,10 @@ import Glibc
 import RunStorage
 import Synchronization
 
-/// The right to be the one engine of a store, held until it is released or let go.
+/// The exclusive lock of a store's engine, held until it is released or deinitialized.
 ///
-/// The kernel drops the lock when the process ends, however it ends. The file stays: removing it would let
-/// two engines lock two different files of the same name.
+/// The kernel drops the lock however the process exits. The file is never removed, because two engines could then lock
+/// different files with the same name.
 final class EngineLock: Sendable {
     private let descriptor: Mutex<Int32?>
 
@@ -26,7 +26,7 @@ final class EngineLock: Sendable {
             }
             throw .heldByAnotherEngine(folder, pid: pid)
         }
-        // For people and for error messages; the lock itself is what counts.
+        // The pid is only for operators and error messages. The lock itself provides the exclusion.
         let text = Array("\(getpid())\n".utf8)
         _ = ftruncate(descriptor, 0)
         _ = pwrite(descriptor, text, text.count, 0)
@@ -44,13 +44,13 @@ final class EngineLock: Sendable {
         }
         if let held {
             _ = ftruncate(held, 0)
-            // Closing alone would not do: a child that is between fork and exec still has the descriptor, and with it the lock.
+            // Unlock explicitly, because a child between fork and exec still shares the descriptor and its lock.
             _ = flock(held, LOCK_UN)
             close(held)
         }
     }
 
-    /// The process number in the lock file; `nil` if its owner has not written it yet.
+    /// Returns the pid in the lock file, or `nil` if the owner has not written it yet.
     private static func readProcess(_ descriptor: Int32) -> Int32? {
         var bytes = [UInt8](repeating: 0, count: 16)
         let count = pread(descriptor, &bytes, bytes.count, 0)

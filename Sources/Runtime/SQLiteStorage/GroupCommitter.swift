@@ -6,23 +6,23 @@ import GRDB
 import RunStorage
 import Synchronization
 
-/// Makes the work of many callers durable with as few flushes of the disk as possible.
+/// Makes the writes of many callers durable with as few disk flushes as possible.
 ///
 /// ```
 ///     caller ──▶ pending ──▶ one transaction, one flush ──▶ every caller of the group goes on
 /// ```
 ///
-/// While one transaction is being flushed, callers queue up; all of them share the next. So a single run pays one
-/// flush per append, and two hundred runs together pay hardly more. There is one connection that writes and
-/// checkpoints, and it is used on its own queue only: the blocking never reaches Swift's cooperative threads.
+/// Callers queue up while a transaction is being flushed, and all of them share the next one. A single run pays one
+/// flush per append, and two hundred concurrent runs pay hardly more. One connection writes and checkpoints, on its own
+/// queue, so blocking never reaches Swift's cooperative threads.
 ///
-/// What answers an alert comes right behind it, and shares its flush: a transaction with alerts in it stays open until each of them is answered, or left
-/// unanswered for now, though never for longer than ``JournalLimits/answerMilliseconds``. Alerts that come meanwhile wait for the next one: of a hundred at
-/// once the first would else be answered with the last.
+/// The answer to an alert shares the alert's flush. A transaction with alerts stays open until each is answered or
+/// deferred, for at most ``JournalLimits/answerMilliseconds``. Alerts that arrive meanwhile wait for the next
+/// transaction, so that the first of a burst does not wait for the last.
 ///
-/// After SQLite reports any failure, nothing more is accepted: when a flush has failed once, the kernel may have
-/// dropped the pages, and a second flush that succeeds proves nothing. The work of the failed group may or may not
-/// be on disk; only opening the store anew tells.
+/// After any SQLite failure, no more work is accepted. The kernel may drop the pages of a failed flush, so a later
+/// successful flush proves nothing. The failed group may or may not be on disk, which only reopening the store can
+/// determine.
 final class GroupCommitter: Sendable {
     typealias Completion = @Sendable (StoreError?) -> Void
 
@@ -36,7 +36,7 @@ final class GroupCommitter: Sendable {
         /// Callers that wait for room in `pending`.
         var waiting: [CheckedContinuation<Void, Never>] = []
         var isDraining = false
-        /// Alerts in the open transaction that somebody is about to answer.
+        /// The alerts in the open transaction whose answers are expected shortly.
         var unanswered: Set<Int64> = []
         /// Whether the open transaction waits for ``GroupCommitter/company``.
         var isWaitingForCompany = false
@@ -49,7 +49,7 @@ final class GroupCommitter: Sendable {
     private let folder: StoreDirectory
     private let faults: StoreFaults
     private let inbox = Mutex(Inbox())
-    /// Signalled when something has come for the open transaction, or nothing more will.
+    /// Signalled when work arrives for the open transaction, or when no more is expected.
     private let company = DispatchSemaphore(value: 0)
     /// Used on the database's queue only; the mutex says so to the compiler and is never contended.
     private let writer = Mutex(JournalWriter())
@@ -61,9 +61,9 @@ final class GroupCommitter: Sendable {
         self.faults = faults
     }
 
-    /// Returns when the work is on disk, or was refused.
+    /// Returns when the work is durable, or throws if it was refused.
     ///
-    /// A cancelled task waits all the same: it must learn whether its record is durable.
+    /// Cancellation does not end the wait, because the caller must learn whether its record is durable.
     func perform(_ work: JournalWriter.Work) async throws(StoreError) {
         await self.waitForRoom()
         let refusal = await withCheckedContinuation { (continuation: CheckedContinuation<StoreError?, Never>) in
@@ -74,12 +74,14 @@ final class GroupCommitter: Sendable {
         }
     }
 
-    /// Keeps the open transaction open for what answers these alerts; called by work in it.
+    /// Keeps the transaction open for the answers to these alerts.
+    ///
+    /// Work in that transaction calls this.
     func expectAnswers(to alerts: [Int64]) {
         self.inbox.withLock { $0.unanswered.formUnion(alerts) }
     }
 
-    /// Nothing answers these alerts for now: the flush need not wait for that.
+    /// Declares that these alerts get no answer yet, so that the flush need not wait.
     func leaveUnanswered(_ alerts: [Int64]) {
         self.inbox.withLock { inbox in
             inbox.unanswered.subtract(alerts)
@@ -91,7 +93,7 @@ final class GroupCommitter: Sendable {
         self.inbox.withLock { $0.fault }
     }
 
-    /// Refuses new work, waits for what was accepted, and closes the connection.
+    /// Refuses new work, waits for the accepted work, and closes the connection.
     func close() async {
         self.inbox.withLock { inbox in
             if inbox.fault == nil {
@@ -128,7 +130,7 @@ final class GroupCommitter: Sendable {
         }
     }
 
-    /// Closes the connection when nobody can be waiting for an answer any more.
+    /// Closes the connection without waiting, once no caller can be pending.
     func abandon() {
         try? self.database.close()
     }
@@ -176,7 +178,8 @@ final class GroupCommitter: Sendable {
     private func drain(_ database: Database) {
         while var group = self.nextGroup() {
             let refusals = self.commit(&group, in: database)
-            // What answers an alert stands behind it, and has more to do than who waits for the alert to be taken.
+            // Complete in reverse order: an alert's answer follows it, and its caller has more to do than the alert's
+            // sender.
             for (call, refusal) in zip(group, refusals).reversed() {
                 call.completion(refusal)
             }
@@ -187,7 +190,9 @@ final class GroupCommitter: Sendable {
         }
     }
 
-    /// The calls that begin the next transaction; `nil` when there are none, and the next caller starts anew.
+    /// Returns the calls for the next transaction, or `nil` if there are none.
+    ///
+    /// The next caller then restarts the drain.
     private func nextGroup() -> [Call]? {
         let group = self.inbox.withLock { inbox in
             let group = inbox.take(beside: [])
@@ -198,7 +203,9 @@ final class GroupCommitter: Sendable {
         return group.isEmpty ? nil : group
     }
 
-    /// The calls that came in time for the open transaction, which waits for answers to its alerts; none when it is to be committed.
+    /// Waits for calls that can join the open transaction while it expects answers to its alerts.
+    ///
+    /// Returns none when it is time to commit.
     private func latecomers(to group: [Call], until end: DispatchTime) -> [Call] {
         repeat {
             let (calls, mustWait) = self.inbox.withLock { inbox in
@@ -214,7 +221,7 @@ final class GroupCommitter: Sendable {
         return []
     }
 
-    /// Lets as many callers hand over their work as there is new room for.
+    /// Admits as many waiting callers as there is now room for.
     private func admit(_ count: Int) {
         let admitted = self.inbox.withLock { inbox in
             let admitted = inbox.waiting.prefix(count)
@@ -226,9 +233,9 @@ final class GroupCommitter: Sendable {
         }
     }
 
-    /// What to tell each caller: nothing if its work is durable.
+    /// Commits a group and returns each caller's result, which is `nil` if its work is durable.
     ///
-    /// Those who came in time for the same flush are added to the group.
+    /// Calls that arrive in time for the same flush are appended to the group.
     private func commit(_ group: inout [Call], in database: Database) -> [StoreError?] {
         do {
             try PreparedWrite("BEGIN IMMEDIATE", in: database).execute()
@@ -247,7 +254,7 @@ final class GroupCommitter: Sendable {
             try PreparedWrite("COMMIT", in: database).execute()
             return refusals
         } catch {
-            // Its own failure changes nothing: the store is done with, and SQLite rolls back at the next start.
+            // A failed rollback does not matter: the store is now unusable, and SQLite rolls back at the next start.
             try? database.execute(sql: "ROLLBACK")
             let fault = StoreError.writing(to: self.folder.database, error)
             return self.fail(group, with: fault)
@@ -274,12 +281,14 @@ final class GroupCommitter: Sendable {
 }
 
 extension GroupCommitter.Inbox {
-    /// Whether something waits that an open transaction takes in, unless it is full.
+    /// Whether any pending call may join an open transaction that has room.
     fileprivate var hasCompany: Bool {
         self.pending.contains { $0.work.mayJoin }
     }
 
-    /// Takes what fits into a transaction beside what it has; the first call of one fits always.
+    /// Removes the calls that fit into the transaction beside `group`.
+    ///
+    /// The first call always fits.
     fileprivate mutating func take(beside group: [GroupCommitter.Call]) -> [GroupCommitter.Call] {
         var weight = group.reduce(JournalWriter.Weight(records: 0, bytes: 0)) { $0 + $1.work.weight }
         var taken: [GroupCommitter.Call] = []
@@ -305,9 +314,11 @@ extension GroupCommitter.Inbox {
 package struct StoreFaults: Sendable {
     /// Called inside every transaction, right before it is committed; what it throws counts as a failed write.
     package var beforeCommit: (@Sendable () throws -> Void)?
-    /// Pages at which SQLite reports a full disk.
+    /// The page count at which SQLite reports a full disk.
     package var pageLimit: Int?
-    /// How long a flush waits for answers to its alerts: so long that a slow machine cannot change what a test sees.
+    /// How long a flush waits for answers to its alerts.
+    ///
+    /// Tests raise it so that a slow machine cannot change their result.
     package var answerMilliseconds = JournalLimits.answerMilliseconds
 
     package init(beforeCommit: (@Sendable () throws -> Void)? = nil, pageLimit: Int? = nil) {

@@ -6,12 +6,12 @@ import RunStorage
 
 /// Writes work into an open transaction.
 ///
-/// Refusals (a sequence that does not fit, a run that is not there) are returned: they concern one caller, and
-/// the others of the same transaction go on. Whatever SQLite throws concerns the store as a whole.
+/// Refusals, such as a sequence conflict or an unknown run, are returned, because they affect only one caller and the
+/// transaction continues. SQLite errors are thrown, because they affect the whole store.
 struct JournalWriter {
-    /// Something a caller wants to be durable.
+    /// A write that a caller wants to make durable.
     enum Work: Sendable {
-        /// With the alert that the run answers, where it answers one, and values that are kept for it.
+        /// Creates a run, together with the answer to its alert, if any, and its settings.
         case createRun(RunRow, first: [JournalRecord], answering: Int64? = nil, settings: [StoreSetting] = [])
         case append([JournalRecord], RunUpdate?)
         case setSetting(key: String, value: String)
@@ -22,7 +22,7 @@ struct JournalWriter {
         case forgetRun(Int64, @Sendable (Bool) -> Void)
         case forgetTombstones(before: Int64)
 
-        /// The alerts that have an answer by it.
+        /// The alerts that this work answers.
         var answeredAlerts: [Int64] {
             switch self {
             case .createRun(_, _, let alert, _): alert.map { [$0] } ?? []
@@ -31,7 +31,9 @@ struct JournalWriter {
             }
         }
 
-        /// Whether an open transaction takes it in, before alerts that came earlier; what is about alerts keeps its place among them.
+        /// Whether it may join an open transaction ahead of earlier alerts.
+        ///
+        /// Work on alerts keeps its order.
         var mayJoin: Bool {
             switch self {
             case .createRun, .append, .setSetting, .answerAlerts: true
@@ -56,7 +58,7 @@ struct JournalWriter {
         }
     }
 
-    /// How much a transaction, or a part of one, holds.
+    /// The size of a transaction or of a part of one.
     struct Weight: Hashable {
         var records: Int
         var bytes: Int
@@ -70,14 +72,16 @@ struct JournalWriter {
         }
     }
 
-    /// Where a run's chain of records ends.
+    /// The end of a run's record chain.
     private struct Tail {
         var number: Int64
         var sequence: Int64
         var checksum: UInt64
     }
 
-    /// Correct because this is the only writer; and every transaction checks it against the store once more.
+    /// A cache of the chain ends.
+    ///
+    /// It is valid because this is the only writer, and every transaction also checks it against the store.
     private var tails: [String: Tail] = [:]
 
     mutating func perform(_ work: Work, in database: Database) throws -> StoreError? {
@@ -148,7 +152,7 @@ struct JournalWriter {
         return first.isEmpty ? nil : try self.append(first, nil, in: database)
     }
 
-    /// Where the store keeps the text, from now on if it was not there.
+    /// Returns the row number of a shared text, inserting the text if needed.
     private static func number(of text: SharedText, in database: Database) throws -> Int64 {
         let find = try database.cachedStatement(sql: "SELECT number FROM shared_text WHERE digest = ?")
         if let known = try Int64.fetchOne(find, arguments: [text.digest]) {
@@ -192,7 +196,7 @@ struct JournalWriter {
         return nil
     }
 
-    /// Moves the run's head along with its records, and makes sure that nobody else did.
+    /// Advances the run's head past its new records, and checks that no other writer has moved it.
     private mutating func move(
         _ run: String,
         from tail: Tail,
@@ -253,7 +257,9 @@ struct JournalWriter {
         self.tails[run] = tail
     }
 
-    /// The one rule for what may follow what; nothing of a batch is written unless all of it fits.
+    /// Returns an error unless the records follow `last` without a gap.
+    ///
+    /// A batch is written only if all of it fits.
     private static func gap(in records: [JournalRecord], after last: Int64, of run: String) -> StoreError? {
         var due = last + 1
         for record in records {

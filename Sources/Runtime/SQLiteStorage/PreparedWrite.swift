@@ -55,7 +55,7 @@ struct PreparedWrite {
     private func bind(_ bytes: UnsafeRawBufferPointer, at index: Int32) throws {
         let length = Int32(bytes.count)
         guard length > 0, let start = bytes.baseAddress else {
-            // An empty buffer may have no address, and SQLite takes no address for NULL.
+            // An empty buffer may have no address, which SQLite would bind as NULL.
             try self.check(sqlite3_bind_text(self.pointer, index, "", 0, Self.copied))
             return
         }

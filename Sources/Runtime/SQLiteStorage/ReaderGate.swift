@@ -3,10 +3,10 @@
 
 import Synchronization
 
-/// Keeps the reading connection open for as long as somebody reads.
+/// Keeps the read connection open while any read is in progress.
 ///
-/// SQLite has no answer for who asks a connection that is closed, and takes the process down. A late reader is ordinary: an operator's word can
-/// come while its run ends.
+/// Using a closed SQLite connection crashes the process, and late readers are normal: an operator's request can arrive
+/// while its run is ending.
 final class ReaderGate: Sendable {
     private struct State {
         var readers = 0
@@ -16,7 +16,9 @@ final class ReaderGate: Sendable {
 
     private let state = Mutex(State())
 
-    /// Whether reading is still allowed; whoever was let in has to ``leave()``.
+    /// Returns whether reading is still allowed.
+    ///
+    /// If so, the caller must call ``leave()``.
     func enter() -> Bool {
         self.state.withLock { state in
             guard !state.isClosed else {
@@ -41,7 +43,7 @@ final class ReaderGate: Sendable {
         }
     }
 
-    /// Lets nobody in any more, and returns when everybody is out.
+    /// Refuses new readers, and returns when all current ones have left.
     func close() async {
         await withCheckedContinuation { continuation in
             let isEmpty = self.state.withLock { state in

@@ -4,7 +4,7 @@
 import GRDB
 import RunStorage
 
-/// Where a run's records must end, according to the run itself.
+/// The expected end of a run's record chain, from the run's own row.
 struct ChainHead {
     let run: String
     let number: Int64
@@ -14,13 +14,13 @@ struct ChainHead {
     let start: UInt64
 }
 
-/// Follows a run's records and finds the first that is not what was written.
+/// Verifies a run's records in order, and finds the first corrupt one.
 struct RecordChain {
     private let head: ChainHead
     private var sequence: Int64
     private var checksum: UInt64
 
-    /// Stands right before the record with the number `first`.
+    /// Positions the chain right before the record numbered `first`.
     init(_ head: ChainHead, from first: Int64, in database: Database) throws {
         self.head = head
         self.sequence = min(first - 1, head.sequence)
@@ -65,7 +65,7 @@ struct RecordChain {
         return record
     }
 
-    /// Makes sure that nothing is missing behind the last record.
+    /// Throws if records are missing after the last one read.
     func requireEnd() throws(StoreError) {
         guard self.sequence >= self.head.sequence else {
             throw .corrupt(run: self.head.run, sequence: self.sequence + 1, "the record is missing")

@@ -5,13 +5,13 @@ import RunStorage
 
 /// A running 64-bit checksum over a run's records.
 ///
-/// Each record's checksum starts from the one before it, and the first from the run's own fixed facts. So a
-/// changed byte, a record that is missing, and two that changed places are all found by reading the run.
-/// This finds accidents, not forgers: whoever can write the file can compute it anew.
+/// Each record's checksum continues the previous one, and the first starts from the run's immutable fields. Reading a
+/// run therefore detects changed bytes, missing records and reordered records. It detects accidents but not tampering,
+/// because anyone who can write the file can recompute it.
 ///
-/// Every step is a bijection of the state for a given word, and of the word for a given state: a change that is
-/// confined to one word is always found, any other with odds of 2⁶⁴ to one.
-/// The constants are part of the file format and never change.
+/// Each step is a bijection of the state for a given word, and of the word for a given state. A change within one word
+/// is always detected, and any other change is missed with probability 2⁻⁶⁴. The constants are part of the file format
+/// and never change.
 struct RecordChecksum: Hashable, Sendable {
     private(set) var value: UInt64
 
@@ -58,7 +58,7 @@ struct RecordChecksum: Hashable, Sendable {
 }
 
 extension RecordChecksum {
-    /// The start of a run's chain, which binds the records to the facts the run was created with.
+    /// Returns the start of a run's chain, which binds the records to the run's immutable fields.
     static func start(of run: RunSummary) -> UInt64 {
         var checksum = RecordChecksum(continuing: 0x5365_6C66_6865_616C)
         for text in [run.id, run.runbook, run.title, run.planDigest, run.requestedBy, run.parameters] + run.locks {

@@ -5,12 +5,13 @@ import GRDB
 package import RunStorage
 import Synchronization
 
-/// What was sent to us, until it has an answer, and for some time after that so that it is known again.
+/// Stores alerts until they are answered, and for a while longer for deduplication.
 extension SQLiteStore {
-    /// Makes alerts durable; says for each its number, or nothing if the same was taken before.
+    /// Persists alerts, and returns each one's number, or `nil` for a duplicate.
     ///
-    /// `beforeFlush` hears the same as soon as they are written, on the writer's thread. A run that answers one of them from there on can be on disk only
-    /// together with it, and shares its flush: the flush waits for a moment until each alert is answered, or was given to ``leaveUnanswered(_:)``.
+    /// `beforeFlush` receives the same result on the writer's thread as soon as the rows are written. A run that then
+    /// answers an alert becomes durable only together with it, and shares its flush. The flush waits briefly until each
+    /// alert is answered or passed to ``leaveUnanswered(_:)``.
     package func takeAlerts(
         _ rows: [AlertRow],
         beforeFlush: (@Sendable ([Int64?]) -> Void)? = nil
@@ -35,12 +36,12 @@ extension SQLiteStore {
         return numbers.value.withLock { $0 }
     }
 
-    /// Says of alerts that have just come that nothing answers them yet.
+    /// Declares that these new alerts get no answer yet.
     package func leaveUnanswered(_ numbers: [Int64]) {
         self.committer?.leaveUnanswered(numbers)
     }
 
-    /// Writes down that no run comes of them, and why.
+    /// Persists the reason that these alerts start no run.
     package func answerAlerts(_ numbers: [Int64], _ answer: String) async throws(StoreError) {
         try WriteValidator.check(setting: "answer", answer)
         try await self.writer().perform(.answerAlerts(numbers, answer))
@@ -63,7 +64,7 @@ extension SQLiteStore {
         }
     }
 
-    /// Answers what is over and has no answer; says of each word whether it was new.
+    /// Answers the waiting alerts that have resolved, and returns whether each resolution was new.
     @discardableResult
     package func resolveAlerts(_ ends: [AlertEnd], _ answer: String) async throws(StoreError) -> [Bool] {
         for row in ends.flatMap(\.known) + ends.compactMap(\.delivery) {
@@ -75,17 +76,17 @@ extension SQLiteStore {
         return areNew.value.withLock { $0 }
     }
 
-    /// Forgets alerts with an answer that came before a moment.
+    /// Prunes the answered alerts that arrived before `moment`.
     package func forgetAlerts(before moment: Int64) async throws(StoreError) {
         try await self.writer().perform(.forgetAlerts(before: moment))
     }
 
-    /// Every alert without an answer, in the order in which they came.
+    /// Returns all unanswered alerts, in arrival order.
     package func waitingAlerts() async throws(StoreError) -> [StoredAlert] {
         try await self.alerts("answer IS NULL ORDER BY number", [])
     }
 
-    /// The alerts of a runbook that have an answer and came since a moment, the newest first; at most ``JournalLimits/recordsPerRead``.
+    /// Returns a runbook's answered alerts since `moment`, newest first, up to ``JournalLimits/recordsPerRead``.
     package func answeredAlerts(of runbook: String, since moment: Int64) async throws(StoreError) -> [StoredAlert] {
         try await self.alerts(
             "answer IS NOT NULL AND runbook = ? AND at >= ? ORDER BY number DESC LIMIT \(JournalLimits.recordsPerRead)",
@@ -108,7 +109,7 @@ extension SQLiteStore {
         }
     }
 
-    /// The alert that a run answers, by the run's identifier.
+    /// Returns the alerts that started runs, by run identifier.
     package func alertsOfRuns() async throws(StoreError) -> [String: AlertRow] {
         try await self.read { database in
             let rows = try Row.fetchAll(
@@ -134,7 +135,7 @@ extension SQLiteStore {
     }
 }
 
-/// The table of alerts, as the writer sees it.
+/// The writer's operations on the alert table.
 enum AlertInbox {
     /// The stored answer of an expired alert.
     static let expired = "expired"
@@ -168,7 +169,9 @@ enum AlertInbox {
         }
     }
 
-    /// A delivery with a name leaves that behind in a row of its own, which is answered from the beginning and forgotten like any other.
+    /// Whether the alert is not a duplicate.
+    ///
+    /// A named delivery gets an extra row for its name, which starts out answered and is pruned like any other.
     private static func isNew(_ row: AlertRow, in database: Database) throws -> Bool {
         guard let delivery = row.delivery else {
             return true
@@ -182,7 +185,7 @@ enum AlertInbox {
         return database.changesCount == 1
     }
 
-    /// Says whether it was without an answer, and so is answered by the run now.
+    /// Marks an alert as answered by a run, and returns whether it was unanswered.
     static func answer(_ number: Int64, by run: String, in database: Database) throws -> Bool {
         let update = try PreparedWrite(
             "UPDATE alert SET run = ?, answer = 'run' WHERE number = ? AND answer IS NULL",
@@ -224,7 +227,7 @@ enum AlertInbox {
         }
     }
 
-    /// So many at a time, so that nobody waits for long.
+    /// Prunes a limited batch, so that other writers do not wait long.
     static func forget(before moment: Int64, in database: Database) throws {
         try database.execute(
             sql: """

@@ -5,16 +5,16 @@ import GRDB
 package import RunStorage
 import Synchronization
 
-/// Old runs are forgotten: their plans, texts and records.
+/// Prunes the plans, source texts and records of old runs.
 ///
 /// ```
-///     ended ──mark──▶ forgotten ──records, some at a time──▶ gone, with a tombstone
+///     ended ──mark──▶ hidden ──records, some at a time──▶ gone, with a tombstone
 /// ```
 ///
-/// From the mark on, which is one transaction, nobody is shown the run any more; an engine that ends in between leaves the rest of it, and the
-/// next sweep goes on there. The tombstone says that the run has ended, which whoever tidies hosts up asks about.
+/// The mark is one transaction, after which the run is invisible. If the engine stops partway, the next sweep
+/// continues. The tombstone records that the run has ended, which the receipt sweep on hosts needs to know.
 extension SQLiteStore {
-    /// Takes one step, which keeps other writers waiting for no longer than ``PruningWriter/recordsPerSlice`` records take.
+    /// Performs one pruning step, which blocks other writers for at most ``PruningWriter/recordsPerSlice`` deletions.
     package func forgetSomeRuns(_ rule: RetentionPolicy) async throws(StoreError) -> PruneResult {
         let writer = try self.writer()
         guard let run = try await self.nextToForget(rule) else {
@@ -28,7 +28,7 @@ extension SQLiteStore {
         return PruneResult(forgotten: isGone.value.withLock { $0 } ? [run.id] : [])
     }
 
-    /// When a run ended that was forgotten since; nothing for any other.
+    /// Returns the end time of a pruned run, or `nil` for any other run.
     package func endOfForgottenRun(_ id: String) async throws(StoreError) -> Int64? {
         try await self.setting(PruningWriter.tombstone(of: id)).flatMap { Int64($0) }
     }
@@ -38,14 +38,14 @@ extension SQLiteStore {
         let id: String
     }
 
-    /// What was begun first, then the oldest that the rule fits.
+    /// Returns a partly pruned run if there is one, or else the oldest run that the policy selects.
     private func nextToForget(_ rule: RetentionPolicy) async throws(StoreError) -> Candidate? {
         try await self.read { database in
             let marked = "SELECT number, id FROM run WHERE state = ? ORDER BY number LIMIT 1"
             if let row = try Row.fetchOne(database, sql: marked, arguments: [PruningWriter.mark]) {
                 return Candidate(number: row[0], id: row[1])
             }
-            // The newest that is one too many.
+            // Find the newest run beyond the count limit.
             let surplus = try rule.keeping.flatMap { keeping in
                 try Int64.fetchOne(
                     database,
@@ -70,20 +70,22 @@ extension SQLiteStore {
     }
 }
 
-/// Forgetting, as the writer sees it.
+/// The writer's pruning operations.
 enum PruningWriter {
-    /// The state of a run that is being forgotten.
+    /// The state of a run that is being pruned.
     static let mark = "forgotten"
     /// Records that are deleted in one transaction.
     static let recordsPerSlice = 200
-    /// How long it is known that a forgotten run had ended: far longer than anything of it is left on hosts.
+    /// How long a pruned run's end time is kept, which is far longer than its receipts stay on hosts.
     static let tombstoneLife: Int64 = 400 * 86_400_000
 
     static func tombstone(of id: String) -> String {
         "\(self.mark) \(id)"
     }
 
-    /// Says whether nothing is left of the run; one that has not ended is left alone.
+    /// Deletes part of a run, and returns whether it is completely gone.
+    ///
+    /// An unfinished run is left alone.
     static func forget(_ number: Int64, in database: Database) throws -> Bool {
         try database.execute(
             sql: "UPDATE run SET state = ? WHERE number = ? AND outcome IS NOT NULL",
@@ -111,7 +113,7 @@ enum PruningWriter {
         let prefix = StoreSetting.prefix(ofRun: id ?? "")
         try database.execute(
             sql: "DELETE FROM setting WHERE key >= ? AND key < ?",
-            // The greatest Unicode scalar sorts behind every way to go on.
+            // The greatest Unicode scalar sorts after every continuation of the prefix.
             arguments: [prefix, prefix + "\u{10FFFF}"]
         )
         let findText = "SELECT inventory FROM run_text WHERE run = ?"

@@ -115,7 +115,7 @@ extension SQLiteStore {
         FROM run
         """
 
-    /// Not one that is being forgotten, of which there may be only a part.
+    /// Excludes runs that are being pruned, which may be incomplete.
     private static let selectOne = selectRun + " WHERE id = ? AND state <> 'forgotten'"
 
     private static func condition(_ filter: RunFilter) -> (sql: String, arguments: StatementArguments) {
@@ -130,7 +130,7 @@ extension SQLiteStore {
                 [max(0, min(count, JournalLimits.runsPerListing))]
             )
         case .identifierPrefix(let prefix):
-            // The greatest Unicode scalar sorts behind every way to go on.
+            // The greatest Unicode scalar sorts after every continuation of the prefix.
             (
                 " WHERE id >= ? AND id < ? AND state <> 'forgotten' ORDER BY number DESC LIMIT ?",
                 [prefix, prefix + "\u{10FFFF}", JournalLimits.runsPerListing]
@@ -157,7 +157,9 @@ extension SQLiteStore {
         return run
     }
 
-    /// Runs on the reader's own queue, in a snapshot: an engine that writes meanwhile is neither seen nor stopped.
+    /// Runs `body` in a snapshot on the reader's queue.
+    ///
+    /// Concurrent writes are neither visible nor blocked.
     func read<Value: Sendable>(
         _ body: @escaping @Sendable (Database) throws -> Value
     ) async throws(StoreError) -> Value {

@@ -4,30 +4,32 @@
 import GRDB
 package import RunStorage
 
-/// The embedded store: every run's plan, state and records in one SQLite file.
+/// The embedded store, which keeps every run's plan, state and records in one SQLite file.
 ///
-/// One process at a time is the *engine* of a folder and may write; any number may read, with or without an engine.
-/// What ``append(_:runUpdate:)`` has returned from survives the loss of power: the log is flushed with every commit
-/// (`journal_mode=WAL`, `synchronous=FULL`, both read back after opening).
+/// One process at a time is the directory's *engine* and may write. Any number may read, with or without an engine.
+/// Once ``append(_:runUpdate:)`` returns, its records survive a power loss, because every commit flushes the log
+/// (`journal_mode=WAL` and `synchronous=FULL`, both verified after opening).
 package final class SQLiteStore: Store {
     package enum Mode: Hashable, Sendable {
-        /// Takes the folder's lock, creates or migrates the store, and starts a new term.
+        /// Takes the directory's lock, creates or migrates the store, and starts a new term.
         case engine
-        /// Changes nothing, not even by folding the log into the database.
+        /// Changes nothing, and never checkpoints.
         case readOnly
     }
 
     /// The database file, for messages.
     package let path: String
     package let mode: Mode
-    /// The fencing number: grows by one with every engine that opens the store, and is durable before it is told.
+    /// The fencing number.
     ///
-    /// For a reader it is the term of the last engine at the time of opening.
+    /// Each engine that opens the store increments it, and persists it before using it.
+    ///
+    /// For a reader, it is the latest engine's term at the time of opening.
     package let term: UInt64
 
     let reader: DatabaseQueue
     let gate = ReaderGate()
-    /// Only an engine may trust what it remembers: a reader stands beside one that writes.
+    /// Only an engine has caches, because a reader would miss the engine's writes.
     let settings: SettingCache?
     let absentStates: EmptyStateCache?
     let committer: GroupCommitter?
@@ -52,13 +54,15 @@ package final class SQLiteStore: Store {
     }
 
     deinit {
-        // The order matters: whoever takes the lock next must find the connections closed.
+        // Close the connections before releasing the lock, so that the next engine finds them closed.
         try? self.reader.close()
         self.committer?.abandon()
         self.lock?.release()
     }
 
-    /// Opens the store in a folder; an engine creates folder and store if they are missing.
+    /// Opens the store in a directory.
+    ///
+    /// An engine creates the directory and the store if they are missing.
     package static func open(
         folder path: String,
         mode: Mode,
@@ -109,7 +113,7 @@ package final class SQLiteStore: Store {
         }
     }
 
-    /// Waits for whoever reads and for what was accepted, closes the file and gives the folder free.
+    /// Waits for active reads and accepted writes, closes the database, and releases the directory's lock.
     package func close() async {
         await self.gate.close()
         try? self.reader.close()
@@ -121,10 +125,10 @@ package final class SQLiteStore: Store {
 // MARK: - Writing
 
 extension SQLiteStore {
-    /// Creates a run, with the records it starts with, in one transaction.
+    /// Creates a run and its first records in one transaction.
     ///
-    /// With an alert, the run is its answer: both are written or neither, and an alert that has an answer gets no second one. So are `settings`, which
-    /// are kept as by ``setSetting(_:to:)``.
+    /// If an alert is given, the run becomes its answer in the same transaction, and an alert that is already answered
+    /// is refused. The `settings` are also written in that transaction, as by ``setSetting(_:to:)``.
     package func createRun(
         _ row: RunRow,
         first: [JournalRecord] = [],
@@ -142,11 +146,11 @@ extension SQLiteStore {
         self.settings?.change(settings)
     }
 
-    /// Makes records durable, together with what they change about their run, and returns then.
+    /// Appends records and updates their run, and returns once both are durable.
     ///
-    /// All records belong to one run, and follow its last one without a gap; else nothing of the batch is
-    /// written and the run must stop. Calls for one run must not overlap; calls for different runs share
-    /// transactions. After a failed write every further call fails with the same error.
+    /// All records must belong to one run and follow its last record without a gap. Otherwise nothing is written and
+    /// the run must stop. Calls for one run must not overlap. Calls for different runs share transactions. After a
+    /// failed write, every further call fails with the same error.
     package func append(_ batch: [JournalRecord], runUpdate: RunUpdate? = nil) async throws(StoreError) {
         guard let run = batch.first?.run ?? runUpdate?.run else {
             return
@@ -160,7 +164,7 @@ extension SQLiteStore {
         try await self.writer().perform(.append(batch, runUpdate))
     }
 
-    /// Keeps a value that outlives restarts, such as the kill switch.
+    /// Persists a value across restarts, such as the freeze.
     package func setSetting(_ key: String, to value: String) async throws(StoreError) {
         try WriteValidator.check(setting: key, value)
         try await self.writer().perform(.setSetting(key: key, value: value))
@@ -178,7 +182,7 @@ extension SQLiteStore {
         }
     }
 
-    /// Why nothing more is accepted, if nothing is: a write has failed, or the store was closed.
+    /// The reason that writes are refused: a write has failed, or the store was closed.
     package var fault: StoreError? {
         self.committer?.fault
     }
@@ -191,7 +195,7 @@ extension SQLiteStore {
     }
 }
 
-// MARK: - Looking at it
+// MARK: - Inspection
 
 extension SQLiteStore {
     /// The engine's settings as SQLite reports them now; a reader has none.

@@ -4,26 +4,29 @@
 import RunStorage
 import Synchronization
 
-/// Settings as the one engine of a store knows them, which alone changes them: whether there is a freeze is asked before each command.
+/// The engine's cache of settings, needed because the freeze is checked before each command.
 ///
-/// Only what is durable gets in. A value that was read while others were written is not kept: it may be older than they are.
+/// Only the engine changes settings, and only durable values are cached. A value that was read during a write is not
+/// cached, because it may be stale.
 final class SettingCache: Sendable {
     fileprivate struct State {
         var values: [String: String?] = [:]
         var changes = 0
     }
 
-    /// Most are about one run, and asked for once.
+    /// The cache size.
+    ///
+    /// Most settings belong to one run and are read once.
     fileprivate static let limit = 1_000
 
     private let state = Mutex(State())
 
-    /// What is known of a setting: nothing at all, that it is not there, or its value.
+    /// Returns `nil` if the key is not cached, `.some(nil)` if the setting is known to be absent, or else its value.
     func value(of key: String) -> String?? {
         self.state.withLock { $0.values[key] }
     }
 
-    /// How many changes there were, for ``keep(_:_:since:)``.
+    /// The change count, for ``keep(_:_:since:)``.
     var changes: Int {
         self.state.withLock { $0.changes }
     }
@@ -36,7 +39,7 @@ final class SettingCache: Sendable {
         }
     }
 
-    /// These were written, and are on disk.
+    /// Caches settings that are now durable.
     func change(_ settings: [StoreSetting]) {
         self.state.withLock { state in
             state.changes += 1
@@ -46,7 +49,7 @@ final class SettingCache: Sendable {
         }
     }
 
-    /// Some were removed.
+    /// Clears the cache after settings were removed.
     func forget() {
         self.state.withLock { state in
             state.changes += 1

@@ -4,11 +4,11 @@
 import Glibc
 import RunStorage
 
-/// The folder that holds a store: who may use it, and what its files are called.
+/// The directory that holds a store, with its permission checks and file names.
 struct StoreDirectory: Hashable, Sendable {
     let path: String
 
-    /// Without a slash at its end, which would make the kernel follow a link that is to be refused.
+    /// Strips any trailing slash, which would make the kernel follow a link that must be refused.
     init(path: String) {
         var path = path[...]
         while path.count > 1, path.last == "/" {
@@ -20,10 +20,10 @@ struct StoreDirectory: Hashable, Sendable {
     var database: String { "\(self.path)/selfheal.db" }
     var lock: String { "\(self.path)/engine.lock" }
 
-    /// Makes sure that the folder exists and is ours alone to write in.
+    /// Creates the directory if needed, and checks that only we can write in it.
     ///
-    /// Journal, lock and control socket rest on nobody else being able to put files here, so a folder that
-    /// belongs to another user, or in which others may write, is refused rather than repaired.
+    /// The journal, lock and control socket depend on that, so a directory that belongs to another user or is writable
+    /// by others is refused and not repaired.
     func prepare() throws(StoreError) {
         if mkdir(self.path, 0o700) == 0 {
             self.flush(self.parent)
@@ -36,7 +36,7 @@ struct StoreDirectory: Hashable, Sendable {
         }
     }
 
-    /// Refuses a folder that somebody else could have prepared for us.
+    /// Refuses a directory that another user could have tampered with.
     func inspect() throws(StoreError) {
         var status = stat()
         guard lstat(self.path, &status) == 0 else {
@@ -63,10 +63,10 @@ struct StoreDirectory: Hashable, Sendable {
         }
     }
 
-    /// Creates an empty database file that only its owner can read, and says whether it was missing.
+    /// Creates an empty database file that only its owner can read, unless it exists.
     ///
-    /// SQLite would create it readable for everyone; its other files take over this file's mode. An existing
-    /// file is not opened here: closing it again would drop the locks of every SQLite connection in the process.
+    /// SQLite would create it world-readable, and its other files inherit this file's mode. An existing file is not
+    /// opened here, because closing it would drop the locks of every SQLite connection in the process.
     func createDatabase() throws(StoreError) {
         let file = open(self.database, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0o600)
         guard file >= 0 else {
@@ -87,7 +87,9 @@ struct StoreDirectory: Hashable, Sendable {
         access(self.database, F_OK) == 0
     }
 
-    /// Makes the names in a folder survive a power loss; a file system that cannot is not worth refusing.
+    /// Flushes a directory's entries to disk.
+    ///
+    /// A file system that cannot do so is tolerated.
     private func flush(_ folder: String) {
         let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {

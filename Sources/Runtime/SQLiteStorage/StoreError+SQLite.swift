@@ -5,7 +5,7 @@ import GRDB
 import RunStorage
 
 extension StoreError {
-    /// A failure that ends the store's life as a place to write to.
+    /// Wraps a failure after which the store accepts no more writes.
     static func writing(to path: String, _ error: any Error) -> Self {
         if let error = error as? StoreError {
             return error

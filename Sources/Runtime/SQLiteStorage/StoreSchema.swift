@@ -4,14 +4,16 @@
 import GRDB
 import RunStorage
 
-/// The tables, and how an older store becomes a newer one.
+/// The tables and their migrations.
 ///
-/// A released step is never edited; a change is a new step at the end.
+/// Never edit a released migration. Append a new one instead.
 enum StoreSchema {
     /// Marks the file as ours (`file selfheal.db` shows it): the letters `SHRB`.
     static let applicationID = 0x5348_5242
 
-    /// What each version adds to the one before it; the first makes version 1.
+    /// The migrations in order.
+    ///
+    /// The first creates version 1.
     static let steps: [String] = [
         """
         CREATE TABLE store (
@@ -76,7 +78,8 @@ enum StoreSchema {
         CREATE INDEX alert_subject ON alert (subject) WHERE answer IS NULL;
         CREATE INDEX alert_at ON alert (at);
         """,
-        // What many runs have in common is written once. Runs of earlier versions have none, and keep all they need in their plan.
+        // Texts that many runs share are stored once. Runs of earlier versions have none and keep everything in their
+        // plan.
         """
         CREATE TABLE shared_text (
             number INTEGER PRIMARY KEY,
@@ -106,7 +109,9 @@ enum StoreSchema {
         }
     }
 
-    /// The version found: 0 for an empty file, an error for one that is not ours or newer than we are.
+    /// Returns the schema version, or 0 for an empty file.
+    ///
+    /// Throws if the file is not ours or is newer than this engine.
     static func inspect(_ database: Database, path: String) throws -> Int {
         let application = try Int.fetchOne(database, sql: "PRAGMA application_id") ?? 0
         let found = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0

@@ -5,13 +5,17 @@ import GRDBSQLite
 import Glibc
 package import RunStorage
 
-/// What can be seen of a store from outside: nothing is locked, made or written.
+/// The status of a store, read without locking, creating or writing anything.
 package struct StoreStatus: Hashable, Sendable {
     package enum State: Hashable, Sendable {
-        /// There is none; the nearest folder above that is there, and whether we could make one in it.
+        /// There is no store.
+        ///
+        /// The values are the nearest existing directory and whether we could create one there.
         case missing(nearest: String, isWritable: Bool)
         case refused(StoreError)
-        /// *In doubt*: runs that have ended and left something to be settled.
+        /// The store exists.
+        ///
+        /// `inDoubt` counts the ended runs that still need to be resolved.
         case there(schema: Int, runs: Int, unfinished: Int, inDoubt: Int = 0)
     }
 
@@ -20,12 +24,14 @@ package struct StoreStatus: Hashable, Sendable {
     package var engine: Int32?
     package var freeBytes: Int64?
 
-    /// The process that is the engine of a store, if one is.
+    /// Returns the pid of a store's engine, if one is running.
     package static func engine(ofStoreIn path: String) -> Int32? {
         self.lockHolder(StoreDirectory(path: path).lock)
     }
 
-    /// `doubtful` is the state of runs that have ended and left something in doubt, where these are to be counted.
+    /// Reads a store's status.
+    ///
+    /// Runs in the state `doubtful`, if given, are counted as in doubt.
     package static func of(folder path: String, doubtful: String? = nil) async -> StoreStatus {
         let folder = StoreDirectory(path: path)
         let nearest = Self.nearest(folder.path)
@@ -43,7 +49,7 @@ package struct StoreStatus: Hashable, Sendable {
             await store.close()
             outlook.state = .there(schema: StoreSchema.version, runs: runs, unfinished: unfinished, inDoubt: inDoubt)
         } catch {
-            // Where the folder itself is not there, what is above it says more.
+            // If the directory does not exist, the state of its ancestor is more informative.
             if nearest == folder.path, error.code != .noStore {
                 outlook.state = .refused(error)
             }
@@ -75,7 +81,9 @@ package struct StoreStatus: Hashable, Sendable {
         return isTooMuch ? .max : bytes
     }
 
-    /// Reads in `/proc/locks` who holds a lock on a file; trying to take it could keep an engine from starting.
+    /// Finds the holder of a file lock in `/proc/locks`.
+    ///
+    /// Trying to take the lock could keep an engine from starting.
     private static func lockHolder(_ path: String) -> Int32? {
         var status = stat()
         guard stat(path, &status) == 0, let file = fopen("/proc/locks", "re") else {
@@ -97,7 +105,7 @@ package struct StoreStatus: Hashable, Sendable {
 }
 
 extension SQLiteStore {
-    /// The version of SQLite as it is loaded.
+    /// The version of the loaded SQLite library.
     package static var libraryVersion: String {
         String(cString: sqlite3_libversion())
     }

@@ -6,14 +6,14 @@ import GRDBSQLite
 import RunStorage
 import Synchronization
 
-/// Folds the write-ahead log into the database while nobody waits for the writer.
+/// Checkpoints the write-ahead log while no caller is waiting for the writer.
 ///
-/// SQLite would do it within the commit by which the log becomes too long, and whoever waits for that commit would wait for two more flushes.
+/// SQLite's automatic checkpoint runs inside a commit, whose caller would wait for two more flushes.
 final class WALCheckpointer: Sendable {
     /// Pages in the log, as SQLite says after each commit.
     private let pages = Atomic<Int32>(0)
 
-    /// Hears of commits over this connection, which must not outlive the keeper.
+    /// Observes the commits of this connection, which must not outlive this object.
     init(_ database: Database) {
         let keeper = Unmanaged.passUnretained(self).toOpaque()
         _ = sqlite3_wal_hook(
@@ -31,9 +31,11 @@ final class WALCheckpointer: Sendable {
         )
     }
 
-    /// Folds it if it is long enough; with work waiting, only if it is far too long.
+    /// Checkpoints if the log is long enough.
     ///
-    /// What fails is tried again behind the next commit: until then the log has everything.
+    /// While work is waiting, the threshold is four times higher.
+    ///
+    /// A failed checkpoint is retried after the next commit, and no data is lost meanwhile.
     func fold(_ database: Database, isBusy: Bool) {
         let limit = JournalLimits.checkpointPages * (isBusy ? 4 : 1)
         if self.pages.load(ordering: .relaxed) >= limit {

@@ -3,7 +3,7 @@
 
 import RunStorage
 
-/// Refuses work that the store could not give back unchanged, before anything is queued.
+/// Rejects work that the store could not return unchanged, before it is queued.
 enum WriteValidator {
     static func check(_ records: [JournalRecord], of run: String) throws(StoreError) {
         guard records.count <= JournalLimits.recordsPerAppend else {
@@ -91,7 +91,7 @@ enum WriteValidator {
         }
     }
 
-    /// SQLite's text ends at a zero byte in some of its functions, and must be UTF-8 to come back unchanged.
+    /// Checks that text is UTF-8 without zero bytes, at which some SQLite functions would truncate it.
     private static func checkText(_ name: String, _ bytes: [UInt8]) throws(StoreError) {
         guard !bytes.contains(0), String(validating: bytes, as: UTF8.self) != nil else {
             throw .invalid("\(name) is not UTF-8 text, or contains a zero byte")

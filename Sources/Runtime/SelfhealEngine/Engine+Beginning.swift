@@ -10,17 +10,17 @@ import RunStorage
 package import RunVocabulary
 import SelfhealConfiguration
 
-/// Runs that begin the moment they are written down.
+/// Starts runs in the same flush that creates them.
 extension Engine {
-    /// Where commands on the engine's own machine leave their receipts.
+    /// The directory for the receipts of local commands.
     var receiptFolder: String {
         "\(self.configuration.storeFolder.absolutePath)/effects"
     }
 
-    /// Writes a new run down together with the first thing that happens in it, and drives it to its end.
+    /// Persists a new run together with its first event, and drives it to its end.
     ///
-    /// One flush does for both: either the run is there and its first commands have begun, or nothing is. `founded` is called in between, and not at all
-    /// when the run could not be written down.
+    /// One flush covers both, so either the run exists and its first commands have begun, or nothing exists. `founded`
+    /// is called in between, and only if the run was persisted.
     package func begin(
         _ binding: RunBinding,
         source: String,
@@ -30,7 +30,7 @@ extension Engine {
         founded: @escaping @Sendable () -> Void
     ) async throws -> RunOutcome {
         guard binding.plan.locks.isEmpty else {
-            // Others must see the run that they wait for.
+            // The run must be visible to others while it waits.
             try await self.create(binding, source: source, answering: alert)
             founded()
             return try await self.drive(binding.run, observer: observer, waitsForLock: waitsForLock)
@@ -60,7 +60,7 @@ extension Engine {
         }
     }
 
-    /// Why the store takes nothing more, if it does not.
+    /// The reason that the store accepts no more writes, or `nil`.
     package var storeFailure: String? {
         self.store.fault?.message
     }
@@ -70,7 +70,9 @@ extension Engine {
         self.store.checkpoint { completion($0?.message) }
     }
 
-    /// Gets ready to start commands on this machine, so that the first does not wait for it; what goes wrong is said when one is started.
+    /// Starts the local command supervisor in advance, so that the first command does not wait.
+    ///
+    /// Errors are reported when a command starts.
     package func prepareLocalCommands() async {
         self.supervisor.prepare()
         _ = try? await self.family()

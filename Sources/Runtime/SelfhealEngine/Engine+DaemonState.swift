@@ -14,12 +14,14 @@ import Synchronization
 import SystemIO
 
 extension Engine {
-    /// The freeze that holds, if one does.
+    /// Returns the active freeze, if any.
     package func freeze() async throws -> Freeze? {
         try await self.freezes.current()
     }
 
-    /// Runs that triggers and people started, the newest first, as far back as the store lists; the plans tell what those are about that answer alerts.
+    /// Returns the triggered and manual runs that the store lists, newest first.
+    ///
+    /// `plans` supply the subjects of alert-triggered runs.
     package func knownRuns(of plans: [Plan]) async throws -> [KnownRun] {
         let alerts = try await self.answeredAlerts(of: plans)
         var runs = try await self.store.runs(.latest(JournalLimits.runsPerListing))
@@ -52,7 +54,7 @@ extension Engine {
             }
         for index in runs.indices
         where runs[index].isWaiting && (!runs[index].locks.isEmpty || runs[index].alert != nil) {
-            // One that cannot be read is complained about where it is driven.
+            // An unreadable run is reported when it is driven.
             let machine = try? await StoredRun(id: runs[index].run, store: self.store).machine()
             runs[index].isAsked = machine?.isAskedWhetherToBegin ?? false
         }
@@ -64,7 +66,9 @@ extension Engine {
         return runs
     }
 
-    /// Whether a run has changed something although its outcome does not say so; one that cannot be read may have.
+    /// Whether a cancelled or unneeded run changed anything.
+    ///
+    /// An unreadable run is assumed to have.
     package func hasActed(_ run: RunID, ending outcome: RunOutcome?) async -> Bool {
         guard outcome == .cancelled || outcome == .notNeeded else {
             return false
@@ -73,17 +77,17 @@ extension Engine {
         return changes?.isEmpty != true
     }
 
-    /// What a run that this engine drives waits for a person to settle.
+    /// Returns the doubts that an active run needs an operator to resolve.
     package func openDoubts(of run: RunID) async -> [RunMachine.Doubt] {
         await self.handle(of: run)?.snapshot()?.doubts ?? []
     }
 
-    /// Tells a run that this engine drives that what it was started for is over; says whether it took it.
+    /// Notifies an active run that its trigger has resolved, and returns whether it accepted the event.
     package func tellCleared(_ run: RunID, what: String) async -> Bool {
         await self.handle(of: run)?.submit { .triggerCleared(what: what, at: $0) } ?? false
     }
 
-    /// Until when somebody watched; nothing when nobody ever did.
+    /// Returns the time up to which a daemon last monitored, or `nil` if none ever has.
     package func watchedUntil() async throws -> Instant? {
         try await self.store.value(for: StateKeys.watchedUntil).map { Instant(milliseconds: $0) }
     }
@@ -92,7 +96,9 @@ extension Engine {
         try await self.store.set(StateKeys.watchedUntil, to: moment.milliseconds)
     }
 
-    /// What an earlier watch knew of conditions; what cannot be read is begun anew.
+    /// Returns the previous daemon's condition state.
+    ///
+    /// Unreadable state is discarded.
     package func conditions() async throws -> [String: ConditionSnapshot] {
         try await self.store.value(for: StateKeys.conditions) ?? [:]
     }
@@ -101,7 +107,7 @@ extension Engine {
         try await self.store.set(StateKeys.conditions, to: memory)
     }
 
-    /// What earlier watches decided last on these runbooks; what cannot be read is left out.
+    /// Returns the persisted decisions for these runbooks, omitting unreadable ones.
     package func decisions(on runbooks: [String]) async throws -> [String: [Decision]] {
         var decisions: [String: [Decision]] = [:]
         for runbook in runbooks {
@@ -114,12 +120,14 @@ extension Engine {
         try await self.store.set(StateKeys.decisions(on: runbook), to: decisions)
     }
 
-    /// Who asks for a run that a trigger starts: nobody's login and nobody's name, since neither has a space.
+    /// The requester of triggered runs.
+    ///
+    /// It contains a space, so it cannot clash with a login or a person's name.
     package static let watchName: PersonName = "selfheal serve"
 
-    /// Tells people something that is about no run.
+    /// Sends a notification that concerns no run.
     ///
-    /// - Returns: the channels that did not reach every recipient, with their reasons.
+    /// - Returns: The channels that did not reach every recipient, with their reasons.
     package func announce(_ notice: MonitorNotice, on channels: [String]) async -> [Delivery] {
         let moment = self.clock.now
         return await self.messenger.announce(
@@ -136,7 +144,7 @@ extension Engine {
         ).filter { $0.problem != nil }
     }
 
-    /// From now on, who asks why or for a run gets their answer there, and whoever freezes or unfreezes is heard at once.
+    /// Attaches the daemon, which then answers `why` and run requests, and is notified of freezes.
     package func attach(_ watch: AttachedDaemon) {
         self.watch.withLock { $0 = watch }
     }

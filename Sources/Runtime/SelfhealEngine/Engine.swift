@@ -23,20 +23,24 @@ import SocketAPI
 import Synchronization
 package import SystemIO
 
-/// The engine of one store: it alone writes there, drives the runs, and answers operators on a unix socket.
+/// The engine of one store.
+///
+/// It is the store's only writer, drives the runs, and serves operators on a unix socket.
 package final class Engine: Sendable {
     private struct State {
         var handles: [RunID: RunDriver.Handle] = [:]
-        /// Runs that this engine wrote down and does not drive yet, which need not be read again.
+        /// The runs that this engine has created but not started driving, cached to avoid reading them back.
         var fresh: [RunID: RunBinding] = [:]
-        /// The store's own name, which never changes.
+        /// The store's permanent name.
         var family: String?
     }
 
-    /// How many of these are kept; whoever creates a run drives it at once.
+    /// The maximum number of cached new runs.
+    ///
+    /// A run is normally driven right after its creation.
     private static let freshLimit = 1_000
 
-    /// What may be changed while the engine works.
+    /// The state that a reload can change.
     fileprivate struct Settings {
         var configuration: SelfhealConfiguration
         var messenger: ChannelNotifier
@@ -51,26 +55,27 @@ package final class Engine: Sendable {
     let supervisor: LocalSupervisor
     let locks: LockManager
     let freezes: FreezeStore
-    /// What all runs together have changed, and are taking down.
+    /// The recent and in-progress changes of all runs.
     private let ledger = SharedLedger()
     private let commonTexts = EncodingCache()
     private let server: Mutex<ControlServer?> = Mutex(nil)
     private let state = Mutex(State())
-    /// The watch, where this engine has one.
+    /// The daemon, if one is attached.
     let watch: Mutex<AttachedDaemon?> = Mutex(nil)
-    /// The log, where this engine keeps one.
+    /// The log reader, if this engine keeps a log.
     let logReader: Mutex<LogReader?> = Mutex(nil)
     package let clock = SystemWallClock()
 
     package static let socketName = "control.sock"
-    /// How often a run is taken up again that somebody spoke to meanwhile.
+    /// The number of attempts to resume a run that operators modify concurrently.
     private static let takeUps = 3
-    /// How long the end of a run may be held up by taking away old receipts.
+    /// The maximum time by which sweeping old receipts may delay the end of a run.
     private static let sweepPatience = Duration.seconds(15)
 
-    /// Takes hold of the store, and begins to listen to operators.
+    /// Locks the store and starts listening for operators.
     ///
-    /// - Throws: ``EngineError`` when another engine holds the store, when it cannot be written, or when a channel is wrong.
+    /// - Throws: ``EngineError`` if another engine holds the store, if it cannot be written, or if a channel is
+    ///   invalid.
     package static func open(_ configuration: SelfhealConfiguration) throws(EngineError) -> Engine {
         let engine = try Engine(configuration)
         do {
@@ -123,9 +128,11 @@ package final class Engine: Sendable {
         self.settings.withLock { $0.messenger }
     }
 
-    /// Goes on with other people, channels, nodes and limits; a run under way keeps the nodes and channels that it began with.
+    /// Applies a new configuration.
     ///
-    /// - Throws: ``EngineError`` when a channel is wrong, or the store is another one; then nothing is changed.
+    /// Active runs keep the nodes and channels that they started with.
+    ///
+    /// - Throws: ``EngineError`` if a channel is invalid or the store has changed. Nothing is changed in that case.
     package func reconfigure(_ configuration: SelfhealConfiguration) throws(EngineError) {
         guard configuration.storeFolder == self.configuration.storeFolder,
             configuration.storeGroup == self.configuration.storeGroup
@@ -142,9 +149,11 @@ package final class Engine: Sendable {
         self.supervisor.environment = LocalEnvironment(without: configuration.variables)
     }
 
-    /// Lets go of the store; runs that have not ended can be resumed by another engine.
+    /// Releases the store.
+    ///
+    /// Another engine can resume the unfinished runs.
     package func close() async {
-        // Whoever spoke last, and so ended the run, still gets an answer: the server waits for those it owes.
+        // The server waits for pending replies, so the operator whose request ended the run still gets one.
         await self.server.withLock { $0.take() }?.stop()
         await self.client.shutDown()
         await self.prober.shutdown()
@@ -167,7 +176,7 @@ package final class Engine: Sendable {
         )
     }
 
-    /// Looks as long as the configuration's monitoring says.
+    /// A probe runner with the configured monitoring timeout.
     package var monitors: any ProbeRunner {
         LiveProbeRunner(
             prober: self.prober,
@@ -181,7 +190,7 @@ package final class Engine: Sendable {
 
     // MARK: Runs
 
-    /// Writes a new run down, with the alert that it answers if it answers one; nothing is done yet.
+    /// Persists a new run, together with the answer to its alert, without starting it.
     package func create(_ binding: RunBinding, source: String, answering alert: Int64? = nil) async throws {
         try await self.store.createRun(try self.row(of: binding, source), first: [], answering: alert, settings: [])
         self.state.withLock { state in
@@ -192,7 +201,7 @@ package final class Engine: Sendable {
     }
 
     func row(of binding: RunBinding, _ source: String) throws -> RunRow {
-        // What many runs share lies beside them.
+        // The shared inventory is stored separately.
         var own = binding
         own.inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [])
         let now = self.clock.now.milliseconds
@@ -220,7 +229,7 @@ package final class Engine: Sendable {
         )
     }
 
-    /// What a run is bound to, and whether this engine has just written it down.
+    /// Returns a run's binding, and whether this engine has just created the run.
     private func binding(of run: RunID) async throws -> (RunBinding, isFresh: Bool) {
         if let binding = self.state.withLock({ $0.fresh.removeValue(forKey: run) }) {
             return (binding, true)
@@ -237,10 +246,10 @@ package final class Engine: Sendable {
         return family
     }
 
-    /// Drives a run to its end: a new one from the beginning, another from where its journal left it.
+    /// Drives a run to its end, either from the start or from the end of its journal.
     ///
-    /// A new one does not begin while an earlier run of its runbook has left something in doubt, unless that is said to be known. While it waits
-    /// for a lock that another run holds, `waitsForLock` has been told so.
+    /// A new run does not start while an earlier run of its runbook has something in doubt, unless that is overridden.
+    /// `waitsForLock` is told while it waits for another run's lock.
     package func drive(
         _ run: RunID,
         observer: any RunObserver,
@@ -252,21 +261,21 @@ package final class Engine: Sendable {
                 do {
                     return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
                 } catch let error as StoreError where error.isSequenceConflict {
-                    // Somebody spoke to the resting run while it was read.
+                    // An operator modified the stored run while it was being read.
                 }
             }
             return try await self.takeUp(run, observer, despiteDoubt, waitsForLock)
         }
     }
 
-    /// Marks a run as stopped when its journal turns out to be damaged: it can never end, and must hold no locks.
+    /// Marks a run as stopped if its journal is corrupt, because it can never end and must not hold locks.
     func stopping(_ run: RunID, ifDamaged body: () async throws -> RunOutcome) async throws -> RunOutcome {
         do {
             return try await body()
         } catch  where error.tellsOfDamage {
             let now = self.clock.now.milliseconds
             let state = RunState.stopped.rawValue
-            // What is wrong with the journal is said in any case.
+            // The journal error is thrown even if this write fails.
             try? await self.store.append(
                 [],
                 runUpdate: RunUpdate(run: run.text, state: state, outcome: nil, updatedAt: now)
@@ -282,9 +291,9 @@ package final class Engine: Sendable {
         _ waitsForLock: @Sendable (Bool) -> Void
     ) async throws -> RunOutcome {
         let (binding, isFresh) = try await self.binding(of: run)
-        // Before the locks: a run that lacks a secret must hold up nobody.
+        // Read the secrets before taking the locks, so that a run without them blocks no other.
         let secrets = try SecretReader.read(binding.secrets ?? [:])
-        // A run that has begun holds its locks already. Nobody's word is taken while one waits that has not.
+        // A run that has started already holds its locks. A new run accepts no operator input while it waits for them.
         let records = isFresh ? [] : try await self.store.records(of: run.text, from: 1, limit: 1)
         let isNew = records.isEmpty
         var refusal: String?
@@ -322,7 +331,7 @@ package final class Engine: Sendable {
             localFolder: self.receiptFolder,
             supervisor: self.supervisor,
             memory: memory,
-            // A command may be held up by its connection until after a freeze.
+            // A slow connection can delay a command until after a freeze.
             objection: { act in act.effectClass.changesTheWorld ? self.freezes.known?.refusal : nil }
         )
         let guardRails = try await self.guardRails(for: binding, after: isFresh ? [] : self.store.events(of: run))
@@ -346,13 +355,14 @@ package final class Engine: Sendable {
                 secrets: secrets
             )
         )
-        // From here on what people say goes to the driver: a vote written behind its back would not fit the journal.
+        // From here on operator input must go through the driver, because a vote written directly would conflict with
+        // its journal.
         self.state.withLock { $0.handles[run] = driver.handle }
         defer {
             self.state.withLock { $0.handles[run] = nil }
             driver.handle.close()
         }
-        // Nobody can have said anything to a run that has not begun.
+        // A run that has not started cannot have any operator events.
         let history = isFresh ? [] : try await self.store.events(of: run)
         let outcome = try await driver.run(history: history, refusal: refusal)
         try await self.locks.giveBack(binding.plan.locks, of: run)
@@ -402,7 +412,7 @@ package final class Engine: Sendable {
         self.state.withLock { $0.handles[run] }
     }
 
-    /// The run, driven here or resting in the store.
+    /// Returns a handle to a run, whether this engine drives it or it is only in the store.
     package func reach(_ run: RunID) -> any ReachableRun {
         guard let handle = self.handle(of: run) else {
             return StoredRun(id: run, store: self.store)
@@ -452,7 +462,7 @@ private struct DrivenRun: ReachableRun {
 }
 
 extension Error {
-    /// Whether it says that a run's journal or plan cannot be read, rather than that we could not get at it.
+    /// Whether the error means that a run's journal or plan is corrupt, as opposed to inaccessible.
     var tellsOfDamage: Bool {
         if case .corrupt? = (self as? StoreError)?.code { true } else { self is ReplayError }
     }

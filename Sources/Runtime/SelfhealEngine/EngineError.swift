@@ -5,12 +5,12 @@ import ControlSocket
 import RunCore
 import RunStorage
 
-/// Why the engine could not do what was asked; the message is for people.
+/// An engine error with a message for operators.
 package struct EngineError: Error, Hashable, Sendable, CustomStringConvertible {
     package let message: String
-    /// Whether the question was understood and the answer is no, rather than that we failed.
+    /// Whether the request was understood and refused, as opposed to failing.
     package let isAnswer: Bool
-    /// Whether it is another engine that has the store.
+    /// Whether another engine holds the store.
     package var isHeld = false
 
     package init(_ message: String, isAnswer: Bool = false) {

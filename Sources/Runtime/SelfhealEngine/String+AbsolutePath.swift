@@ -4,7 +4,7 @@
 import Glibc
 
 extension String {
-    /// The path from the root, for whoever is in another folder than we are.
+    /// The absolute path, for processes with another working directory.
     package var absolutePath: String {
         guard !self.hasPrefix("/"), let folder = getcwd(nil, 0) else {
             return self

@@ -19,12 +19,12 @@ package enum SystemZones {
         (try? self.rules(of: name)) != nil
     }
 
-    /// How many seconds east of UTC clocks of a zone are set at a moment, in seconds since 1970.
+    /// Returns a zone's offset in seconds east of UTC at a Unix time.
     package static func offset(of name: String, at seconds: Int64) -> Int64? {
         (try? self.rules(of: name))?.offset(at: seconds)
     }
 
-    /// The zones that these runbooks and windows go by; one that cannot be read is left out, and whoever needs it does without.
+    /// Loads the zones of these runbooks and maintenance windows, omitting any that cannot be read.
     package static func book(for plans: [Plan], _ settings: MonitorSettings) -> [String: ZoneRules] {
         let times = plans.flatMap { $0.alerts ?? [] }.filter { $0.kind == .cron }
         let names = Set(times.map(\.timezone) + settings.maintenance.map(\.timezone))

@@ -5,11 +5,11 @@ internal import Dispatch
 internal import Glibc
 internal import Synchronization
 
-/// A command's side of the control socket.
+/// The client side of the control socket.
 ///
-/// One request at a time; a second one waits for the first. Waiting happens on a queue of the client's own.
-/// After a time-out, a cancellation or a stream that was left early, what still comes would be taken for the next
-/// answer, so the connection is closed and the client of no further use.
+/// Requests are sent one at a time, and block only the client's own queue. After a timeout, a cancellation or an
+/// abandoned stream, late data could be mistaken for the next reply, so the connection is closed and the client cannot
+/// be reused.
 package final class ControlClient: Sendable {
     private enum State {
         case ready
@@ -36,7 +36,7 @@ package final class ControlClient: Sendable {
         Glibc.close(self.descriptor)
     }
 
-    /// Connects to the engine that listens at a path, or says why there is none.
+    /// Connects to the engine that listens at a path, or throws an error that explains why it cannot.
     package static func connect(
         path: String,
         limits: ControlLimits = ControlLimits()
@@ -82,10 +82,12 @@ package final class ControlClient: Sendable {
         return ControlReplies(client: self)
     }
 
-    /// Hangs up; whoever waits for an answer gets an error.
+    /// Closes the connection.
+    ///
+    /// A pending request fails.
     package func close() {
         self.state.withLock { $0 = .closed }
-        // Not `close`: the descriptor's number must stay ours for as long as a call may be using it.
+        // Use `shutdown` and not `close`, so that the descriptor is not reused while a call may still be using it.
         shutdown(self.descriptor, Int32(SHUT_RDWR))
     }
 
@@ -148,7 +150,7 @@ extension ControlClient {
                     throw self.timedOut()
                 }
             case .ended:
-                // The engine may have hung up because it would not take the request: then it has said why.
+                // The engine may have rejected the request and closed the connection. Its reply then gives the reason.
                 return
             }
         }
@@ -202,10 +204,10 @@ extension ControlClient {
     }
 }
 
-/// The parts of one reply, as they come.
+/// The parts of one streamed reply.
 ///
-/// Ends when the engine says so; if the engine is gone before, that is an error. Cancelling the task that iterates
-/// closes the connection.
+/// The sequence ends at the engine's end marker, and throws if the engine disconnects before it. Cancelling the
+/// iterating task closes the connection.
 package struct ControlReplies: AsyncSequence, Sendable {
     package typealias Element = [UInt8]
     package typealias Failure = ControlError

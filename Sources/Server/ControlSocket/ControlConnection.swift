@@ -4,7 +4,7 @@
 internal import Dispatch
 internal import Glibc
 
-/// One client, at the engine's side.
+/// The engine's side of one client connection.
 ///
 /// ```
 ///     naming ──▶ reading ──request──▶ answering ──end sent──▶ reading …
@@ -12,15 +12,15 @@ internal import Glibc
 ///        └──────────┴─────────────────────┴──▶ closed   (hang-up, deadline, malformed, server stopped)
 /// ```
 ///
-/// One request at a time: bytes that arrive while an answer is due are a client that does not keep to the protocol.
-/// `@unchecked Sendable`: everything mutable is touched on `queue` alone, which is serial.
+/// Requests are handled one at a time, and bytes that arrive while a reply is pending violate the protocol. The class
+/// is `@unchecked Sendable` because all mutable state is confined to the serial `queue`.
 final class ControlConnection: @unchecked Sendable {
     private enum Phase {
-        /// The peer's name is being looked up, which may block and so happens elsewhere.
+        /// The peer's user name is being looked up on another queue, because the lookup may block.
         case naming
         case reading
         case answering(Task<Void, Never>)
-        /// What is in the outbox is sent, and then the connection is closed.
+        /// The outbox is being drained before the connection closes.
         case leaving
         case closed
     }
@@ -36,11 +36,13 @@ final class ControlConnection: @unchecked Sendable {
     private var incoming: FrameBuffer
     private var outbox: [UInt8] = []
     private var sent = 0
-    /// A dispatch source starts suspended, and may only be let go when it is not.
+    /// A dispatch source starts suspended, and must be resumed before it is released.
     private var isReadSuspended = true
     private var isWriteSuspended = true
     private var deadline: ContinuousClock.Instant?
-    /// Whoever produces frames and waits for the outbox to drain; told whether to go on.
+    /// The producer that waits for the outbox to drain.
+    ///
+    /// It is resumed with whether to continue.
     private var producer: CheckedContinuation<Bool, Never>?
     private var isStreaming = false
     private var piece = [UInt8](repeating: 0, count: UnixSocket.pieceBytes)
@@ -87,7 +89,9 @@ final class ControlConnection: @unchecked Sendable {
         }
     }
 
-    /// Whether the client waits for an answer of which not all is sent; a stream that never ends owes none.
+    /// Whether the client is waiting for a reply that is not fully sent.
+    ///
+    /// An endless stream does not count.
     var owesAnswer: Bool {
         switch self.phase {
         case .answering: !self.isStreaming
@@ -112,7 +116,7 @@ final class ControlConnection: @unchecked Sendable {
         self.deadline = nil
         self.producer?.resume(returning: false)
         self.producer = nil
-        // The number may be reused as soon as it is closed, so both sources must be done with it first.
+        // A descriptor can be reused as soon as it is closed, so both sources must be cancelled first.
         let (descriptor, group) = (self.descriptor, DispatchGroup())
         for source in [self.readSource, self.writeSource] as [any DispatchSourceProtocol] {
             group.enter()
@@ -133,7 +137,7 @@ final class ControlConnection: @unchecked Sendable {
 // MARK: - Requests
 
 extension ControlConnection {
-    /// Reads all that is there: of a hang-up Dispatch may tell only once, also where a request lies before it.
+    /// Reads all available data, because Dispatch may signal a hang-up only once, even if a request precedes it.
     private func receive() {
         for _ in 0..<self.limits.requestBytes / UnixSocket.pieceBytes + 3 {
             switch UnixSocket.receive(into: &self.piece, from: self.descriptor) {
@@ -175,8 +179,8 @@ extension ControlConnection {
                     _ = await self.send(reply)
                 case .stream(let replies):
                     self.queue.async { self.isStreaming = true }
-                    // Not left early: whoever ends the connection cancels this task, and asking a stream for its
-                    // next element in a cancelled task is what tells its producer.
+                    // Never break out of this loop. Closing the connection cancels this task, and the stream notifies
+                    // its producer only when a cancelled task asks for the next element.
                     for await reply in replies {
                         _ = await self.send(reply)
                     }
@@ -186,7 +190,7 @@ extension ControlConnection {
         )
     }
 
-    /// Tells the client why, and hangs up on it.
+    /// Sends the client a refusal and closes the connection.
     private func refuse(_ message: String) {
         self.cancelHandler()
         self.phase = .leaving
@@ -197,7 +201,9 @@ extension ControlConnection {
 // MARK: - Replies
 
 extension ControlConnection {
-    /// Queues a frame, and waits while the client is far behind; `false` means that nobody listens any more.
+    /// Queues a frame, and waits while the client is far behind.
+    ///
+    /// Returns `false` if the client has disconnected.
     private func send(_ body: [UInt8]) async -> Bool {
         await withCheckedContinuation { continuation in
             self.queue.async { self.enqueue(body, continuation) }
@@ -251,7 +257,7 @@ extension ControlConnection {
         self.drained()
     }
 
-    /// The client's buffer is full: goes on when it has room, and lets a producer go on if little is queued.
+    /// Waits until the socket is writable again, and resumes the producer if little is queued.
     private func waitForRoom() {
         if self.isWriteSuspended {
             self.isWriteSuspended = false

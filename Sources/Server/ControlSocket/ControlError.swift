@@ -1,31 +1,31 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why two processes could not talk over the control socket.
+/// A communication error on the control socket.
 package struct ControlError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: Hashable, Sendable {
-        /// There is no socket: no engine runs in this folder.
+        /// There is no socket, so no engine is running in this directory.
         case noEngine
-        /// The socket is there and nobody listens: an engine ended without tidying up.
+        /// The socket exists but has no listener, because an engine exited without removing it.
         case staleSocket
-        /// The socket belongs to somebody else.
+        /// The socket belongs to another user.
         case forbidden
         /// The engine ended, or closed the connection, before it had answered.
         case engineGone
         /// No answer within the time allowed.
         case timedOut
-        /// The other side would not take it, and said why: too large, too many connections.
+        /// The other side rejected the request with a reason, such as its size or too many connections.
         case refused
         /// A frame that is larger than agreed, or an answer of the wrong shape.
         case malformed
-        /// A call of the operating system failed.
+        /// A system call failed.
         case system
         /// The caller was cancelled.
         case cancelled
     }
 
     package var code: Code
-    /// What happened and what an operator can do about it, with the path named.
+    /// A description of the error and what an operator can do about it, including the path.
     package var message: String
 
     package init(_ code: Code, _ message: String) {
@@ -36,17 +36,19 @@ package struct ControlError: Error, Hashable, Sendable, CustomStringConvertible 
     package var description: String { self.message }
 }
 
-/// Sizes and times at which either side says no.
+/// The size and time limits of both sides.
 package struct ControlLimits: Hashable, Sendable {
     package var requestBytes = 256 << 10
     package var frameBytes = 16 << 20
-    /// Clients at once; one more is told so and closed.
+    /// The maximum number of concurrent clients.
+    ///
+    /// Further ones get a refusal and are disconnected.
     package var connections = 64
-    /// How long a client may take over one request, from its connection or its last answer on.
+    /// The time allowed for sending one request, from the connection or the previous reply.
     package var requestTime = Duration.seconds(10)
-    /// How long a client may take no byte of its answer.
+    /// The time that a client may stall while reading a reply.
     package var replyTime = Duration.seconds(10)
-    /// Bytes queued for one client before whoever produces its frames is made to wait.
+    /// The number of bytes queued for one client before its producer must wait.
     package var outboxBytes = 1 << 20
 
     package init() {}

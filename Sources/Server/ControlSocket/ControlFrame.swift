@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What travels: four bytes of length, most significant first, then that many bytes.
+/// A frame on the wire: a four-byte big-endian length, followed by that many bytes.
 ///
-/// A reply is any number of frames and then an empty one, so that its end differs from an engine that is gone.
-/// The length's highest bit marks a refusal: text for people from the socket itself instead of a reply.
+/// A reply is any number of frames followed by an empty one, which distinguishes its end from a disconnect. The highest
+/// bit of the length marks a refusal, which is a human-readable message from the socket layer instead of a reply.
 enum ControlFrame: Hashable {
     case body([UInt8])
     case end
@@ -32,7 +32,7 @@ enum ControlFrame: Hashable {
     }
 }
 
-/// Puts frames together from the pieces in which they arrive.
+/// Reassembles frames from received chunks.
 struct FrameBuffer {
     private var bytes: [UInt8] = []
     private let limit: Int

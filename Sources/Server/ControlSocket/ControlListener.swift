@@ -4,15 +4,15 @@
 internal import Dispatch
 internal import Glibc
 
-/// Accepts connections and watches their deadlines.
+/// Accepts connections and enforces their deadlines.
 ///
-/// `@unchecked Sendable`: everything mutable is touched on `queue` alone, which is serial.
+/// It is `@unchecked Sendable` because all mutable state is accessed only on the serial `queue`.
 final class ControlListener: @unchecked Sendable {
-    /// How often deadlines are looked at.
+    /// The interval between deadline checks.
     private static let tick = DispatchTimeInterval.milliseconds(250)
-    /// How often a stop looks whether everybody has their answer.
+    /// The interval at which `stop` checks for unsent replies.
     private static let answerTick = DispatchTimeInterval.milliseconds(10)
-    /// How long accepting rests after the system had no descriptor left.
+    /// The pause before accepting again after the system ran out of descriptors.
     private static let rest = DispatchTimeInterval.milliseconds(500)
 
     private let queue = DispatchQueue(label: "selfheal.control")
@@ -23,7 +23,7 @@ final class ControlListener: @unchecked Sendable {
     private let timer: any DispatchSourceTimer
     private var connections: [ObjectIdentifier: ControlConnection] = [:]
     private var isStopped = false
-    /// Left once the descriptor is closed, and nobody can connect any more.
+    /// The group is left once the listening descriptor is closed.
     private let listening = DispatchGroup()
 
     init(_ descriptor: Int32, limits: ControlLimits, handler: @escaping ControlServer.Handler) {
@@ -34,11 +34,13 @@ final class ControlListener: @unchecked Sendable {
         self.timer = DispatchSource.makeTimerSource(queue: self.queue)
     }
 
-    /// The sources keep this object until `stop`.
+    /// Starts accepting.
+    ///
+    /// The dispatch sources retain this object until `stop`.
     func start() {
         let (descriptor, listening) = (self.descriptor, self.listening)
         self.source.setEventHandler { self.acceptAll() }
-        // Only once the source is done with it may the number be used for something else.
+        // Close the descriptor only after the source has released it, because its number can be reused.
         listening.enter()
         self.source.setCancelHandler {
             close(descriptor)
@@ -50,9 +52,9 @@ final class ControlListener: @unchecked Sendable {
         self.timer.resume()
     }
 
-    /// Accepts nobody further, and lets those who wait for an answer have it, for as long as `grace`.
+    /// Stops accepting, and waits up to `grace` for pending replies to be sent.
     ///
-    /// What they asked has been done, or is being done: to hang up on them would leave them in doubt.
+    /// Their requests are already being executed, so disconnecting would leave the clients unsure of the result.
     func stop(grace: Duration, _ completion: @escaping @Sendable () -> Void = {}) {
         self.queue.async {
             if !self.isStopped {
@@ -84,7 +86,7 @@ final class ControlListener: @unchecked Sendable {
                 self.admit(accepted)
             }
         } catch {
-            // Out of descriptors or memory: without a rest the waiting client would wake us again at once.
+            // Out of descriptors or memory. Pause, or the waiting client would wake us again immediately.
             self.source.suspend()
             self.queue.asyncAfter(deadline: .now() + Self.rest) { self.source.resume() }
         }

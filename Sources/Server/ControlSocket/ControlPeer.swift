@@ -3,9 +3,9 @@
 
 internal import Glibc
 
-/// Who is at the other end of a connection, as the kernel knows it.
+/// The peer of a connection, as reported by the kernel.
 ///
-/// These are the credentials of the process at the time it connected; no client can choose them.
+/// These are the process's credentials at the time it connected. A client cannot forge them.
 package struct ControlPeer: Hashable, Sendable {
     package var uid: UInt32
     package var gid: UInt32

@@ -17,17 +17,17 @@ package struct ControlRequest: Hashable, Sendable {
 
 package enum ControlReply: Sendable {
     case single([UInt8])
-    /// Sent as the elements come, until the stream ends or the client hangs up.
+    /// A reply that is sent element by element, until the stream ends or the client disconnects.
     ///
-    /// A client that reads slowly slows the reading of the stream, so its producer chooses what to do about
-    /// what piles up: an `AsyncStream` has a buffering policy for that.
+    /// A slow client slows the reading of the stream. The producer handles the backlog through the buffering policy of
+    /// its `AsyncStream`.
     case stream(AsyncStream<[UInt8]>)
 }
 
-/// The engine's side of the control socket.
+/// The server side of the control socket.
 ///
-/// All sockets belong to one serial queue, which never blocks: a client that is slow, silent or half gone costs a
-/// connection and nothing else. Handlers run in tasks of their own.
+/// All sockets are handled on one serial queue that never blocks, so a slow or stalled client costs only its
+/// connection. Handlers run in their own tasks.
 package final class ControlServer: Sendable {
     package typealias Handler = @Sendable (ControlRequest, ControlPeer) async -> ControlReply
 
@@ -43,9 +43,9 @@ package final class ControlServer: Sendable {
         self.listener.stop(grace: .zero)
     }
 
-    /// Listens at a path, in place of whatever socket an earlier engine left there.
+    /// Listens at a path, replacing any socket that a previous engine left there.
     ///
-    /// Only the holder of the store's lock may call this: it takes a live engine's socket away just as well.
+    /// Only the holder of the store's lock may call this, because it would also replace a running engine's socket.
     package static func start(
         path: String,
         limits: ControlLimits = ControlLimits(),
@@ -64,7 +64,7 @@ package final class ControlServer: Sendable {
         return ControlServer(path: path, listener: listener)
     }
 
-    /// Removes the socket, lets those who wait for an answer have it for as long as `grace`, then hangs up on everybody and cancels their
+    /// Removes the socket, waits up to `grace` for pending replies, then closes all connections and cancels their
     /// handlers.
     ///
     /// Returns when no further request can arrive.

@@ -3,9 +3,9 @@
 
 internal import Glibc
 
-/// A stream socket on this machine: the calls of the operating system, and nothing decided.
+/// Thin wrappers for the system calls on Unix stream sockets.
 ///
-/// Descriptors are not inherited by the programs we start, and a peer that hangs up is an error, not a signal.
+/// Descriptors are close-on-exec, and a disconnected peer causes an error instead of `SIGPIPE`.
 enum UnixSocket {
     /// Connections that wait for `accept`.
     private static let backlog: Int32 = 128
@@ -21,7 +21,7 @@ enum UnixSocket {
 
     /// Listens at a path that only its owner may connect to.
     static func listen(_ descriptor: Int32, at path: String) throws(ControlError) {
-        // On Linux the file takes over the socket's own mode, so there is no moment at which others could connect.
+        // On Linux the file inherits the socket's mode, so there is no window in which other users could connect.
         guard fchmod(descriptor, 0o600) == 0 else {
             throw .system("cannot protect the control socket \(path)", errno)
         }
@@ -63,7 +63,9 @@ enum UnixSocket {
     enum Transfer {
         case moved(Int)
         case wouldBlock
-        /// The peer is gone; reading, it may also have closed in good order.
+        /// The peer has disconnected.
+        ///
+        /// When reading, this includes an orderly close.
         case ended
     }
 
@@ -75,7 +77,7 @@ enum UnixSocket {
         }
     }
 
-    /// Bytes that one call reads at most.
+    /// The maximum number of bytes per read.
     static let pieceBytes = 64 << 10
 
     /// Reads into the start of `piece`.
@@ -103,9 +105,9 @@ enum UnixSocket {
         }
     }
 
-    /// Waits until the socket can be read or written; `false` when the time is up.
+    /// Waits until the socket is readable or writable, and returns `false` on timeout.
     ///
-    /// Blocks its thread. A hang-up counts as ready: the next transfer tells.
+    /// It blocks the thread. A hang-up counts as ready, and the next transfer reports it.
     static func wait(for descriptor: Int32, toWrite: Bool, until deadline: ContinuousClock.Instant?) -> Bool {
         while true {
             var request = pollfd(fd: descriptor, events: Int16(toWrite ? POLLOUT : POLLIN), revents: 0)
@@ -123,14 +125,14 @@ enum UnixSocket {
         guard let deadline else {
             return -1
         }
-        // One more than the rounded-down rest, so that the last millisecond is not spent spinning.
+        // Round up, so that the last millisecond is not spent spinning.
         let rest = (deadline - .now) / Duration.milliseconds(1) + 1
         return Int32(min(max(rest, 0), Double(Int32.max)))
     }
 
-    /// Lends the address of a path.
+    /// Calls `body` with the socket address of a path.
     ///
-    /// An address holds 107 bytes. A longer path is named through a descriptor of its folder instead.
+    /// An address holds 107 bytes. A longer path is reached through a descriptor of its directory.
     private static func withAddress(
         _ path: String,
         _ body: (UnsafePointer<sockaddr>, socklen_t) -> Int32

@@ -4,7 +4,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// What a stranger may cost where the library sets no bound: bytes of a body, the time of a request, of an answer and between the two.
+/// Enforces the limits that the library lacks: the body size, and the request, response and idle timeouts.
 ///
 /// ```
 ///     idle ──first byte──▶ reading ──whole──▶ answering ──sent──▶ idle …
@@ -12,9 +12,9 @@ import NIOHTTP1
 ///                             └────────▶ leaving ◀──────┘
 /// ```
 ///
-/// A request goes on when it is whole: behind this, the end of a connection in the middle of a body would look like the end of the body.
-/// It is strict: what two readers could understand in two ways is refused, and the connection with it. Requests come one at a time, by NIO's
-/// handler for pipelining in front of this.
+/// Only complete requests are forwarded, because later handlers could mistake a closed connection for the end of the
+/// body. An ambiguous request is rejected and its connection is closed. NIO's pipelining handler in front of this one
+/// delivers requests one at a time.
 final class ConnectionGuard: ChannelDuplexHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias InboundOut = HTTPServerRequestPart
@@ -23,13 +23,17 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     private enum Phase {
         case idle
-        /// A head of which there are bytes and no end.
+        /// A request head is partly received.
         case readingHead
-        /// It was not whole in time; whoever keeps the order of requests in front of us hears of it first.
+        /// The head timed out.
+        ///
+        /// The pipelining handler in front of us is notified first.
         case lateHead
         case reading(HTTPRequestHead, body: ByteBuffer)
         case answering
-        /// Says that nothing more comes, and gives the client a moment to read: to hang up on bytes that it still sends could take the answer away.
+        /// The output is closed and the client has a moment to read.
+        ///
+        /// Closing fully while it still sends could discard the response.
         case leaving
     }
 
@@ -39,11 +43,13 @@ final class ConnectionGuard: ChannelDuplexHandler {
     private var bodyLimit = 0
     private let connections: OpenConnections
     private var phase = Phase.idle
-    /// Whether the answer that is worked out is the last one of this connection.
+    /// Whether the current response is the last one on this connection.
     private var isLast = false
-    /// Answers that the client has not taken in.
+    /// The number of responses that are not fully written.
     private var unsent = 0
-    /// Whether the client says that it sends nothing more; it may wait for an answer still.
+    /// Whether the client has closed its sending side.
+    ///
+    /// It may still be waiting for a response.
     private var hasEnded = false
     private var deadline: Scheduled<Void>?
 
@@ -80,7 +86,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // Half of a request that was hung up on is an error, too, and there is nobody left to be told.
+        // A disconnect in the middle of a request is also an error, but there is no client left to respond to.
         guard context.channel.isActive else {
             return
         }
@@ -94,7 +100,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
                     + "\(self.limits.headers) headers",
                 context
             )
-        // More of what the parser gave up on, of which we hear, or have heard, when its turn comes.
+        // More input after a parse error, which is reported separately and in order.
         case (_, is ByteToMessageDecoderError): break
         case (_, is HTTPParserError): self.refuse(400, "this is not a valid HTTP/1.1 request", context)
         default: context.close(promise: nil)
@@ -111,14 +117,14 @@ final class ConnectionGuard: ChannelDuplexHandler {
                 self.refuse(status, message, context)
                 return
             }
-            // So that the bytes have one owner, and are not copied with each piece.
+            // Keep the buffer uniquely referenced, so that it is not copied for each chunk.
             self.phase = .leaving
             body.writeBuffer(&piece)
             self.phase = .reading(head, body: body)
         case (.reading(let head, let body), .end):
             self.phase = .answering
             self.connections.works(context.channel)
-            // Work may take its time, but not because the client does not read.
+            // The handler has no deadline, but a client that does not read its responses keeps one.
             if self.unsent == 0 {
                 self.deadline?.cancel()
             } else {
@@ -129,7 +135,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
                 context.fireChannelRead(Self.wrapInboundOut(.body(body)))
             }
             context.fireChannelRead(Self.wrapInboundOut(.end(nil)))
-        // The rest of what was refused.
+        // Discard the rest of a refused request.
         case (.leaving, _): break
         case (.idle, _), (.readingHead, _), (.lateHead, _), (.reading, _), (.answering, _): context.close(promise: nil)
         }
@@ -137,7 +143,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     func channelReadComplete(context: ChannelHandlerContext) {
         if case .idle = self.phase {
-            // Something came, and it was no whole head.
+            // Data arrived, but not a complete head.
             self.phase = .readingHead
             self.wait(self.limits.requestTime, context)
         }
@@ -173,7 +179,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         return count > self.bodyLimit ? (413, "the body has \(count) bytes; the limit is \(self.bodyLimit)") : nil
     }
 
-    /// What is wrong with a head that the parser takes.
+    /// Validates a parsed request head, and returns the refusal if it is invalid.
     private func complaint(_ head: HTTPRequestHead) -> (status: Int, message: String)? {
         if ![HTTPVersion.http1_0, .http1_1].contains(head.version) {
             return (400, "a request must begin with METHOD /path HTTP/1.1")
@@ -197,7 +203,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         return nil
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         guard case .answering = self.phase else {
@@ -213,7 +219,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
             context.write(Self.wrapOutboundOut(.head(head)), promise: promise)
         case .body: context.write(data, promise: promise)
         case .end:
-            // The next request may come from within the write.
+            // The write may synchronously deliver the next request.
             self.phase = self.isLast ? .leaving : .idle
             self.finish(promise, context)
         }
@@ -238,7 +244,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
             self.connections.rests(context.channel)
             self.wait(self.limits.idleTime, context)
         case .answering: self.deadline?.cancel()
-        // It has a deadline of its own.
+        // These phases have their own deadlines.
         case .readingHead, .lateHead, .reading: break
         }
     }

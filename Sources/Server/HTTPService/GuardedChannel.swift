@@ -67,9 +67,10 @@ struct GuardedChannel: HTTPChannelHandler {
     }
 }
 
-/// A client that has connected, until somebody serves it.
+/// An accepted connection that is not being served yet.
 ///
-/// When the server ends first, nobody will, and NIO ends the whole process for a channel that is let go unclosed: so it is closed here.
+/// If the server stops first, this object closes the channel, because NIO aborts the process when a channel is released
+/// unclosed.
 final class PendingClient: ServerChildChannelValue {
     typealias Client = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
 
@@ -82,7 +83,9 @@ final class PendingClient: ServerChildChannelValue {
         self.client = client
     }
 
-    /// Whoever takes it closes it.
+    /// Transfers ownership of the channel.
+    ///
+    /// The caller must close it.
     func take() -> Client {
         self.isTaken.store(true, ordering: .releasing)
         return self.client
@@ -98,18 +101,19 @@ final class PendingClient: ServerChildChannelValue {
     }
 }
 
-/// The clients that are connected, so that they can be hung up on.
+/// Tracks the open connections so that they can be closed.
 ///
-/// When the last place is taken, the client that has asked for nothing for longest loses its own: whoever only holds places keeps nobody out.
+/// At the connection limit, the connection that has been idle longest is evicted, so idle clients cannot lock others
+/// out.
 final class OpenConnections: Sendable {
     private struct Contents {
         var channels: [ObjectIdentifier: any Channel] = [:]
-        /// Those that have no whole request with us, by how many had come to rest before them.
+        /// The connections without a complete request, with a sequence number that orders them by idle time.
         var resting: [ObjectIdentifier: Int] = [:]
         var rests = 0
         var isClosed = false
 
-        /// The one that rests longest, which is then none of them any more.
+        /// Removes and returns the connection that has been idle longest.
         mutating func takeLongestResting() -> (any Channel)? {
             guard let longest = self.resting.min(by: { $0.value < $1.value })?.key else {
                 return nil
@@ -145,7 +149,7 @@ final class OpenConnections: Sendable {
         }
     }
 
-    /// It waits for a request, or for the rest of one.
+    /// Marks a connection as idle: it is waiting for a request or for the rest of one.
     func rests(_ channel: any Channel) {
         self.contents.withLock { contents in
             contents.rests += 1
@@ -153,12 +157,12 @@ final class OpenConnections: Sendable {
         }
     }
 
-    /// It has a request with us.
+    /// Marks a connection as having a request in progress.
     func works(_ channel: any Channel) {
         self.contents.withLock { $0.resting[ObjectIdentifier(channel)] = nil }
     }
 
-    /// Hangs up on everybody, and on who comes still.
+    /// Closes all connections, including any that arrive later.
     func close() {
         let channels = self.contents.withLock { contents in
             contents.isClosed = true

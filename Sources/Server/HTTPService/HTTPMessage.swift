@@ -3,9 +3,9 @@
 
 package struct HTTPRequest: Hashable, Sendable {
     package var method: String
-    /// Without the query.
+    /// The path without the query.
     package var path: String
-    /// In the order in which they came; names in small letters.
+    /// The headers in their original order, with lowercase names.
     package var headers: [HTTPHeader]
     package var body: [UInt8]
     /// The values of the `{name}` parts of the route's path.
@@ -18,7 +18,7 @@ package struct HTTPRequest: Hashable, Sendable {
         self.body = body
     }
 
-    /// The value of a header that is there once; nothing for one that is there twice, which nobody means.
+    /// Returns a header's value, or `nil` if it is absent or duplicated.
     package func header(_ name: String) -> String? {
         let found = self.headers.filter { $0.name == name }
         return found.count == 1 ? found[0].value : nil
@@ -59,9 +59,9 @@ package struct HTTPAnswer: Hashable, Sendable {
     }
 }
 
-/// Lets the owner of a server take part in what is decided before a request reaches its handler.
+/// Hooks that let the server's owner influence a request before it reaches its handler.
 ///
-/// Both functions run on the thread of the sockets and must not block.
+/// Both functions run on the event loop and must not block.
 package struct HTTPHooks: Sendable {
     package enum LargeBody: Sendable {
         case allow(bytes: Int)
@@ -76,24 +76,26 @@ package struct HTTPHooks: Sendable {
     package init() {}
 }
 
-/// How much a stranger may cost.
+/// Limits on the resources that an untrusted client can use.
 package struct HTTPLimits: Hashable, Sendable {
-    /// At once; when the last place is taken, who has asked for nothing for longest loses its own.
+    /// The maximum number of connections.
     ///
-    /// Where all are being answered, who comes later waits.
+    /// At the limit, the one that has been idle longest is evicted.
+    ///
+    /// If all have requests in progress, new clients wait.
     package var connections = 128
-    /// Of a request's path and headers, names and values.
+    /// The limit for a request's path, header names and header values together.
     package var headBytes = 16 << 10
     package var pathBytes = 2 << 10
     package var headers = 64
     package var bodyBytes = 1 << 20
-    /// From the first byte of a request to its last.
+    /// The time allowed from a request's first byte to its last.
     package var requestTime = Duration.seconds(10)
-    /// Between two requests.
+    /// The time allowed between two requests.
     package var idleTime = Duration.seconds(60)
-    /// For a client to take an answer in.
+    /// The time allowed for a client to read a response.
     package var answerTime = Duration.seconds(10)
-    /// For a client whose connection ends to read the last answer, before it is hung up on.
+    /// The time allowed for reading the last response before a connection is closed.
     package var leaveTime = Duration.seconds(2)
 
     package init() {}

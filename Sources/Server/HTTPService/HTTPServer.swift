@@ -12,10 +12,10 @@ package struct HTTPServerError: Error, Hashable, Sendable, CustomStringConvertib
     package let description: String
 }
 
-/// A plain HTTP server for a few clients that are machines: Prometheus, Alertmanager, whatever posts webhooks.
+/// A plain HTTP server for a few machine clients, such as Prometheus, Alertmanager and webhook senders.
 ///
-/// Hummingbird serves, with `ConnectionGuard` in front of it. One thread is enough for all sockets and the tasks that answer, so that a request wakes
-/// no other; a handler must not block it.
+/// It runs Hummingbird behind a `ConnectionGuard`. All sockets and handlers share one thread, so that a request wakes
+/// no other thread. Handlers must not block it.
 package final class HTTPServer: Sendable {
     package typealias Handler = @Sendable (HTTPRequest) async -> HTTPAnswer
 
@@ -48,11 +48,11 @@ package final class HTTPServer: Sendable {
         self.port = port
     }
 
-    /// Of all servers of this process, for as long as it lives.
+    /// The event loop that all servers share for the life of the process.
     private static let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// How many clients the system lets wait until there is a place for them.
+    /// The listen backlog.
     private static let backlog = 512
-    /// How long accepting rests when the system has no descriptor or memory left.
+    /// The pause before accepting again after the system ran out of descriptors or memory.
     private static let rest = TimeAmount.milliseconds(500)
 
     /// Listens on an address of this machine, such as `127.0.0.1` or `::`.
@@ -67,7 +67,7 @@ package final class HTTPServer: Sendable {
         guard (try? SocketAddress(ipAddress: address, port: port)) != nil else {
             throw HTTPServerError(description: "'\(address)' is not an IP address, such as 127.0.0.1 or ::")
         }
-        // What a client did wrong is told to the client.
+        // Client errors are reported to the client, not logged.
         let silence = Logger(label: "selfheal.http") { _ in SwiftLogNoOpLogHandler() }
         let connections = OpenConnections(places: limits.connections)
         let started = Self.loops.next().makePromise(of: (port: Int, closed: EventLoopFuture<Void>).self)
@@ -121,7 +121,9 @@ package final class HTTPServer: Sendable {
         }
     }
 
-    /// Without this, a moment without a free descriptor would be the end of the server: the error would end Hummingbird's loop.
+    /// Keeps the server accepting after the system runs out of descriptors.
+    ///
+    /// Otherwise the error would end Hummingbird's accept loop.
     private static func keepAccepting(_ channel: any Channel) async {
         _ = try? await channel.eventLoop.submit {
             try channel.pipeline.syncOperations.addHandler(
@@ -131,16 +133,16 @@ package final class HTTPServer: Sendable {
         }.get()
     }
 
-    /// Returns when nobody new can connect any more, whoever ended that, and when the task is cancelled.
+    /// Returns when the listener has closed for any reason, or when the task is cancelled.
     package func untilClosed() async {
         let (ends, end) = AsyncStream<Void>.makeStream()
         self.closed.whenComplete { _ in end.finish() }
         for await _ in ends {}
     }
 
-    /// Accepts nobody further, and hangs up on everybody when those who wait have their answer, or `grace` is over.
+    /// Stops accepting, waits up to `grace` for pending responses, and closes all connections.
     package func stop(grace: Duration = .seconds(2)) async {
-        // What has ended by itself cannot be asked to end.
+        // A server that has already closed cannot be shut down gracefully.
         guard !self.hasClosed.value.load(ordering: .acquiring) else {
             self.task.cancel()
             self.connections.close()

@@ -3,9 +3,10 @@
 
 import Glibc
 
-/// Lets the members of a unix group speak to the engine.
+/// Lets the members of a unix group connect to the engine.
 ///
-/// They may pass through the store's folder to the socket and nothing more: the journal itself stays readable for the engine's user alone.
+/// They may only traverse the store's directory to reach the socket. The journal stays readable only by the engine's
+/// user.
 package enum OperatorGroup {
     package struct Failure: Error, CustomStringConvertible {
         package let description: String

@@ -5,7 +5,7 @@ import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Stands still until a test moves it.
+/// A clock that advances only when a test moves it.
 package final class ManualClock: WallClock {
     private struct State {
         var now: Instant
@@ -67,7 +67,7 @@ package final class ManualClock: WallClock {
         }
     }
 
-    /// The moment the earliest sleeper waits for; suspends until somebody sleeps.
+    /// Returns the earliest sleeper's wake-up time, suspending until there is a sleeper.
     package func nextAlarm() async -> Instant {
         while true {
             if let next = self.state.withLock({ $0.sleepers.values.map(\.until).min() }) {
@@ -89,7 +89,7 @@ package final class ManualClock: WallClock {
     }
 }
 
-/// Jumps to the moment that somebody wants to sleep until.
+/// A clock that jumps to each sleeper's wake-up time.
 package final class JumpingClock: WallClock {
     private let state: Mutex<Instant>
 

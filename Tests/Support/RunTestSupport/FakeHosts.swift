@@ -7,10 +7,10 @@ package import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Hosts that keep receipts as real ones do, and a ledger of what really ran on them.
+/// Fake hosts that keep receipts like real ones, and record which commands really ran.
 ///
-/// The hosts outlive the engine: give the same value to the next one. A command happens when it is claimed; what a test holds back is
-/// its end.
+/// The hosts outlive the engine, so pass the same instance to the next one. A command takes effect when it is claimed,
+/// and a test can delay only its end.
 package final class FakeHosts: CommandRunner, ProbeRunner {
     package struct Entry: Hashable, Sendable, CustomStringConvertible {
         package let effect: EffectID
@@ -34,15 +34,17 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
         var inquiries: [EffectID] = []
         var stops: [EffectID] = []
         var isUp: [NodeName: Bool] = [:]
-        /// Endings to give, first to last, by summary; without one a command ends well.
+        /// The scripted endings in order, by command summary.
+        ///
+        /// A command without one succeeds.
         var endings: [String: [CommandReport.Ending]] = [:]
         /// Commands that run until they are stopped or released.
         var held: Set<String> = []
         var waiting: [EffectID: [CheckedContinuation<Void, Never>]] = [:]
         var watchers: [CheckedContinuation<Void, Never>] = []
-        /// What commands print on each of their streams, by summary.
+        /// The output that commands print on both streams, by summary.
         var outputs: [String: String] = [:]
-        /// What every probe finds wrong.
+        /// The problem that every probe reports.
         var problem = ""
     }
 
@@ -51,13 +53,13 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
 
     package init() {}
 
-    /// The engine's journal, so that the hosts can see whether *began* was durable before they heard of a command.
+    /// Sets the engine's journal, so that the hosts can check that *began* was durable before a command arrived.
     package func watch(_ journal: MemoryJournal) {
         self.journal.withLock { $0 = journal }
     }
 
     package var ledger: [Entry] { self.state.withLock(\.ledger) }
-    /// Every breach of the journal's contract.
+    /// The violations of the journal contract.
     package var complaints: [String] { self.state.withLock(\.complaints) }
     package var inquiries: [EffectID] { self.state.withLock(\.inquiries) }
     package var stops: [EffectID] { self.state.withLock(\.stops) }
@@ -71,7 +73,7 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
         self.state.withLock { $0.outputs[summary] = text }
     }
 
-    /// Lets every probe find this wrong from now on.
+    /// Makes every later probe report this problem.
     package func complain(_ problem: String) {
         self.state.withLock { $0.problem = problem }
     }
@@ -226,7 +228,7 @@ package final class FakeHosts: CommandRunner, ProbeRunner {
         }
     }
 
-    // MARK: Looking
+    // MARK: Probing
 
     package func probe(_ order: ProbeRequest, in inventory: Inventory) async -> [ProbeReport] {
         order.targets.map { self.look(at: $0) }

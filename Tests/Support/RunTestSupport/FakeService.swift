@@ -6,15 +6,17 @@ import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Another system that is reached over HTTP, and keeps a ledger of what it was asked to do.
+/// A fake HTTP service that records the requests that it executed.
 ///
-/// It knows idempotency keys: a request with a key that it has seen is answered as before, and done once. It outlives the engine.
+/// It honours idempotency keys: a repeated key gets the earlier response and is executed once. It outlives the engine.
 package final class FakeService: RequestRunner {
     private struct State {
         var ledger: [String] = []
         var answers: [EffectID: CommandReport] = [:]
         var sendings: [EffectID] = []
-        /// What comes back, first to last, by summary; without one a request is answered with a status that it expects.
+        /// The scripted responses in order, by summary.
+        ///
+        /// A request without one gets a status that it expects.
         var endings: [String: [CommandReport.Ending]] = [:]
         var bodies: [String] = []
     }
@@ -23,7 +25,7 @@ package final class FakeService: RequestRunner {
 
     package init() {}
 
-    /// What was done, in the order in which it was.
+    /// The executed requests, in order.
     package var ledger: [String] { self.state.withLock(\.ledger) }
     package var sendings: [EffectID] { self.state.withLock(\.sendings) }
     package var bodies: [String] { self.state.withLock(\.bodies) }

@@ -6,15 +6,15 @@ package import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Keeps events in memory, and can fail or take the engine with it at any record.
+/// An in-memory journal that can fail or simulate an engine crash at any record.
 package final class MemoryJournal: RunLog {
-    /// What happens to the append that reaches a record.
+    /// The fault for the append that reaches a given record.
     package enum Fault: Hashable, Sendable {
-        /// Nothing of the batch is written, and the append says so.
+        /// Nothing of the batch is written, and the append throws.
         case refuse(record: Int)
-        /// The batch is durable, and the engine is gone before it learns of it.
+        /// The batch is durable, but the engine crashes before it learns that.
         case crashAfter(record: Int)
-        /// The batch is durable up to this record; the rest, which was not yet flushed, is lost with the engine.
+        /// The batch is durable up to this record, and the unflushed rest is lost in the crash.
         case tear(record: Int)
     }
 
@@ -33,16 +33,16 @@ package final class MemoryJournal: RunLog {
 
     private let state: Mutex<State>
 
-    /// Begins with the events of an earlier life.
+    /// Creates a journal that holds the events of a previous engine.
     package init(_ history: [RunEvent] = [], fault: Fault? = nil) {
         self.state = Mutex(State(events: history, fault: fault))
     }
 
     package var events: [RunEvent] { self.state.withLock(\.events) }
-    /// What each append of this life brought.
+    /// The batches that this engine appended.
     package var batches: [[RunEvent]] { self.state.withLock(\.batches) }
     package var status: RunStatus? { self.state.withLock(\.status) }
-    /// Every breach of the port's contract.
+    /// The violations of the port's contract.
     package var complaints: [String] { self.state.withLock(\.complaints) }
 
     package func holds(_ event: (RunEvent) -> Bool) -> Bool {

@@ -7,15 +7,17 @@ import RunbookCompiler
 import RunbookLanguage
 import RunbookSource
 
-/// A runbook and an inventory, from text to what a run is started with.
+/// Builds plans, inventories and bindings from text for tests.
 package enum PlanFixture {
     package struct Faulty: Error, CustomStringConvertible {
         package let description: String
     }
 
-    /// The plan of a runbook that must be without a mistake; an expert may warn of it.
+    /// Compiles a runbook that must have no errors.
     ///
-    /// The runbooks that it calls are given by the path at which they are looked for.
+    /// Lint warnings are allowed.
+    ///
+    /// `others` holds the called runbooks by path.
     package static func plan(_ text: String, calling others: [String: String] = [:]) throws -> Plan {
         let file = SourceFile(path: "runbook.yaml", text: text)
         let loader = RunbookLoader { path in others[path].map { SourceFile(path: path, text: $0) } }

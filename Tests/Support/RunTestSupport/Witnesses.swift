@@ -7,7 +7,7 @@ package import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Takes every notice, on every channel.
+/// Accepts every notice on every channel.
 package final class FakeNotifier: Notifier {
     private let state: Mutex<[Notice]> = Mutex([])
 
@@ -21,7 +21,7 @@ package final class FakeNotifier: Notifier {
     }
 }
 
-/// Remembers what a run showed, and lets a test wait for it.
+/// Records a run's events and effects, and lets a test wait for them.
 package final class RecordingObserver: RunObserver {
     private struct State {
         var events: [RunEvent] = []
@@ -61,7 +61,7 @@ package final class RecordingObserver: RunObserver {
         }
     }
 
-    /// Suspends until an effect was decided for which `isIt` holds.
+    /// Suspends until the run has produced a matching effect.
     package func wait(for isIt: (RunEffect) -> Bool) async {
         var seen = -1
         while !self.effects.contains(where: isIt) {

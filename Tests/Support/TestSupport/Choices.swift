@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Walks every path through a program that makes bounded choices.
+/// Enumerates every path through a program that makes bounded choices.
 ///
-/// Write the scenario as if choices were random; ``Choices`` instead counts through all of them, the way an odometer does,
-/// and stops when every combination has been seen.
+/// Write the scenario as if the choices were random. ``Choices`` counts through all combinations like an odometer, and
+/// stops after the last.
 package struct Choices {
     private struct Wheel {
         var value: Int
@@ -17,7 +17,7 @@ package struct Choices {
 
     package init() {}
 
-    /// Moves to the next unseen path, or returns `false` once all have been walked.
+    /// Moves to the next path, or returns `false` after the last.
     package mutating func advance() -> Bool {
         defer { self.position = 0 }
         if self.isFirst {
@@ -48,7 +48,7 @@ package struct Choices {
         pool.remove(at: self.pick(below: pool.count))
     }
 
-    /// What was picked on this path, to name it in a failure.
+    /// The choices on this path, to identify it in a failure.
     package var path: [Int] {
         self.wheels.prefix(self.position).map(\.value)
     }

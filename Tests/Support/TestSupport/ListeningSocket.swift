@@ -3,11 +3,11 @@
 
 import Glibc
 
-/// Sockets of this process that listen.
+/// Helpers for this process's listening sockets.
 package enum ListeningSocket {
-    /// Makes the one on a port of this machine fail, as the kernel may; whoever holds it has to find that out.
+    /// Makes the listener on a local port fail, as the kernel might, without notifying its owner.
     ///
-    /// - Returns: whether there was one.
+    /// - Returns: Whether there was such a listener.
     package static func fail(port: Int) -> Bool {
         for descriptor in Int32(3)..<1_024 {
             var listens = Int32(0)

@@ -3,26 +3,26 @@
 
 import Foundation
 
-/// A real mail server (aiosmtpd, from Debian's `python3-aiosmtpd`) that tells the test what it was given.
+/// A real mail server (aiosmtpd, from Debian's `python3-aiosmtpd`) that reports what it receives.
 ///
-/// It parses each message with Python's own `email`, so a test learns what somebody else's software makes of our bytes.
-/// The server ends with its standard input, and so never outlives the test.
+/// It parses each message with Python's `email` package, so tests see how independent software reads our output. The
+/// server exits when its standard input closes, so it never outlives the test.
 package final class MailSink {
     /// One mail as the server saw it.
     package struct Mail: Decodable, Hashable, Sendable {
         package var from: String
         package var to: [String]
-        /// As transferred, dots unstuffed.
+        /// The raw message, after dot-unstuffing.
         package var raw: String
         package var headers: [[String]]
         /// The decoded text.
         package var body: String
-        /// Whether the connection was encrypted, and who logged in.
+        /// Whether the connection was encrypted, and the user who logged in.
         package var tls: Bool
         package var login: String?
         /// The name that the client sent with EHLO.
         package var hello: String
-        /// What the parser complained about.
+        /// The defects that the parser found.
         package var defects: [String]
 
         package func header(_ name: String) -> String? {
@@ -34,7 +34,7 @@ package final class MailSink {
         package var certificate: String
         package var key: String
 
-        /// Makes one for `localhost` and 127.0.0.1 that vouches for itself.
+        /// Creates a self-signed certificate for `localhost` and 127.0.0.1.
         package init(in folder: String) throws {
             self.certificate = "\(folder)/certificate.pem"
             self.key = "\(folder)/key.pem"

@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// A text in which pairs of marks, ❶ to ❿, say where things are, so that no test counts columns.
+/// A text in which pairs of marks, ❶ to ❿, identify spans, so that tests need not count columns.
 ///
 /// ```swift
 /// let source = MarkedSource(
@@ -16,7 +16,7 @@ package import RunbookSource
 /// source["❶"]   // the span of `drain`
 /// ```
 ///
-/// A mark that stands only once is an empty span. Pairs may nest and overlap.
+/// A mark that appears only once is an empty span. Pairs may nest and overlap.
 package struct MarkedSource: Sendable {
     package let file: SourceFile
     private let ranges: [Character: Range<Int>]
@@ -50,7 +50,9 @@ package struct MarkedSource: Sendable {
     /// The text without its marks.
     package var text: String { self.file.text }
 
-    /// What a pair of marks enclosed; asking for a mark that the text lacks is a mistake in the test.
+    /// Returns the span between a pair of marks.
+    ///
+    /// Requesting a mark that the text lacks is an error in the test.
     package subscript(_ mark: Character) -> SourceSpan {
         guard let range = self.ranges[mark] else {
             preconditionFailure("the source has no mark \(mark)")

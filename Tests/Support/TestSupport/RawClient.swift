@@ -4,12 +4,12 @@
 import Dispatch
 import Glibc
 
-/// A TCP client that sends what it is told, byte for byte, to a port of this machine.
+/// A TCP client that sends exact bytes to a local port.
 package final class RawClient: Sendable {
     package struct NotConnected: Error {}
 
     private let descriptor: Int32
-    /// Far more than any of it should take.
+    /// The timeout in seconds, far above what any test needs.
     private static let patience = 60
 
     package init(port: Int) throws {
@@ -49,17 +49,19 @@ package final class RawClient: Sendable {
         }
     }
 
-    /// Says that nothing more is sent; what comes can still be read.
+    /// Closes the sending side.
+    ///
+    /// Reading is still possible.
     package func finish() {
         shutdown(self.descriptor, Int32(SHUT_WR))
     }
 
-    /// Whether this came before the other end hung up.
+    /// Returns whether `text` arrived before the peer disconnected.
     package func read(until text: String) async -> Bool {
         await self.read { $0.contains(text) }.contains(text)
     }
 
-    /// Everything until the other end hangs up, or until it is enough.
+    /// Reads until the peer disconnects or `isEnough` returns `true`.
     package func read(_ isEnough: @escaping @Sendable (String) -> Bool = { _ in false }) async -> String {
         await withCheckedContinuation { continuation in
             DispatchQueue.global().async {
@@ -77,14 +79,14 @@ package final class RawClient: Sendable {
         }
     }
 
-    /// Sends something, and returns all that comes back.
+    /// Sends a text and returns the whole response.
     package static func exchange(port: Int, _ text: String) async throws -> String {
         let client = try RawClient(port: port)
         client.send(text)
         return await client.read()
     }
 
-    /// One request with a body, and the status and text of its answer.
+    /// Sends a POST request, and returns the status and text of the response.
     package static func post(
         port: Int,
         _ path: String,
@@ -114,7 +116,7 @@ package final class RawClient: Sendable {
 }
 
 extension String {
-    /// How often a text is in it.
+    /// Counts the occurrences of `text`.
     package func components(_ text: String) -> Int {
         self.ranges(of: text).count
     }

@@ -3,9 +3,9 @@
 
 import Foundation
 
-/// Runs a program without input or output, and waits for its end.
+/// Runs a program without input or output, and waits for it to exit.
 ///
-/// - Returns: its exit status, or 128 and the number of the signal that ended it.
+/// - Returns: Its exit status, or 128 plus the number of the signal that killed it.
 /// - Throws: `POSIXError` if it cannot be started.
 package func runProgram(_ program: String, _ arguments: [String]) throws -> Int32 {
     let status = waitForEnd(of: try startProgram(program, arguments))
@@ -13,10 +13,12 @@ package func runProgram(_ program: String, _ arguments: [String]) throws -> Int3
     return signal == 0 ? (status >> 8) & 0xFF : 128 + signal
 }
 
-/// Starts a program without input or output; whoever starts it must wait for it.
+/// Starts a program without input or output.
 ///
-/// Not by Foundation's `Process`: that waits on a run loop, which hangs when tests hold all of Swift's threads at once, and its children begin
-/// with every signal blocked.
+/// The caller must wait for it.
+///
+/// It avoids Foundation's `Process`, which waits on a run loop that hangs when tests occupy all of Swift's threads, and
+/// whose children start with all signals blocked.
 ///
 /// - Throws: `POSIXError` if it cannot be started.
 package func startProgram(_ program: String, _ arguments: [String]) throws -> Int32 {
@@ -40,9 +42,9 @@ package func startProgram(_ program: String, _ arguments: [String]) throws -> In
     return process
 }
 
-/// Waits for a child's end, and takes it off the list of processes.
+/// Waits for a child to exit, and reaps it.
 ///
-/// - Returns: what `waitpid` says of it; -1 when it is no child of ours.
+/// - Returns: The `waitpid` status, or -1 if it is not our child.
 @discardableResult
 package func waitForEnd(of process: Int32) -> Int32 {
     var status: Int32 = -1

@@ -4,28 +4,28 @@
 package import LabBrokers
 import Synchronization
 
-/// A broker that listens on loopback and answers by the scene, or makes trouble.
+/// Scripted brokers on loopback that answer from a cluster state or inject faults.
 package final class ScriptedBroker: Sendable {
-    /// What a broker does instead of answering a request, by the number of the request's kind.
+    /// A fault that a broker injects instead of answering a request with a given API key.
     package enum Trouble: Hashable, Sendable {
-        /// Takes the request and says nothing.
+        /// Reads the request and never responds.
         case silence
         case hangUp
-        /// Sends the first bytes of its answer and hangs up.
+        /// Sends the first bytes of its response and disconnects.
         case cut(after: Int)
-        /// Sends the first bytes of its answer and says nothing more.
+        /// Sends the first bytes of its response and stalls.
         case stall(after: Int)
-        /// Answers as if to another request.
+        /// Responds with the wrong correlation id.
         case wrongNumber
         /// Sends these bytes in place of its answer.
         case bytes([UInt8])
-        /// Sends this as the body behind the number of the request.
+        /// Sends this body after the correlation id.
         case body([UInt8])
     }
 
     private struct State {
         var scene: ScriptedCluster
-        /// What a broker knew last that is cut off from the others.
+        /// The stale state of each broker that is cut off from the others.
         var stale: [Int32: ScriptedCluster] = [:]
         var trouble: [Int32: [Int16: Trouble]] = [:]
         var versions: [Int32: [Int16: ClosedRange<Int16>]] = [:]
@@ -58,7 +58,9 @@ package final class ScriptedBroker: Sendable {
         reference.stage.withLock { $0 = self }
     }
 
-    /// Ends every broker and lets go of the stage; each test says it.
+    /// Stops all brokers and releases this object.
+    ///
+    /// Every test must call it.
     package func stop() {
         for server in self.servers.values { server.stop() }
         self.release()
@@ -66,14 +68,14 @@ package final class ScriptedBroker: Sendable {
 
     package func port(_ id: Int32) -> UInt16 { self.servers[id]?.port ?? 0 }
 
-    /// Hangs up on everybody and listens no more.
+    /// Closes a broker's listener and connections.
     package func kill(_ id: Int32) { self.servers[id]?.stop() }
 
     package func change(_ body: (inout ScriptedCluster) -> Void) {
         self.state.withLock { body(&$0.scene) }
     }
 
-    /// From now on this broker tells what it knows now.
+    /// Freezes this broker's view of the cluster at its current state.
     package func cutOff(_ id: Int32) {
         self.state.withLock { $0.stale[id] = $0.scene }
     }
@@ -86,12 +88,12 @@ package final class ScriptedBroker: Sendable {
         self.state.withLock { $0.versions[id] = versions }
     }
 
-    /// The requests a broker was sent: kind and version, as in `3v12`.
+    /// Returns the requests that a broker received, as API key and version, such as `3v12`.
     package func asked(of id: Int32) -> [String] {
         self.state.withLock { $0.asked[id] ?? [] }
     }
 
-    /// The body of one answer to a request whose body is given, for those who want the bytes alone.
+    /// Returns the response body for a request body, without using a socket.
     package static func answer(
         _ scene: ScriptedCluster,
         as id: Int32,

@@ -4,10 +4,10 @@
 import Foundation
 import Synchronization
 
-/// A TCP server on loopback that does exactly what a test says, connection by connection.
+/// A TCP server on loopback that follows a test's script for each connection.
 ///
-/// For what no well-behaved server does: never answering, hanging up in mid-sentence, refusing at a chosen moment. Each
-/// connection has a thread of its own, so a script simply blocks.
+/// It simulates misbehaviour such as never responding, disconnecting mid-message, or refusing at a chosen moment. Each
+/// connection has its own thread, so scripts may block.
 package final class ScriptedServer: Sendable {
     private struct State {
         var connections: [CInt] = []
@@ -85,7 +85,7 @@ package final class ScriptedServer: Sendable {
 
 /// One accepted connection, for the thread that serves it.
 package final class ScriptedConnection {
-    /// What a client sent as one HTTP request.
+    /// One HTTP request from a client.
     package struct Request: Sendable {
         package var head: [String]
         package var body: [UInt8]
@@ -164,7 +164,7 @@ package final class ScriptedConnection {
         self.send(lines.joined(separator: "\r\n") + body)
     }
 
-    /// Waits for the client to hang up.
+    /// Waits for the client to disconnect.
     package func waitUntilClosed() {
         while self.fill() { self.buffer = [] }
     }

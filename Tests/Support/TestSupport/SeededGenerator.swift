@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Random numbers that are the same for the same seed on every machine, so that a failure can be had again.
+/// A deterministic random number generator, so that failures are reproducible on every machine.
 ///
-/// The algorithm is SplitMix64, which passes through every state once.
+/// The algorithm is SplitMix64, which visits every state once.
 package struct SeededGenerator: RandomNumberGenerator, Sendable {
     private var state: UInt64
 

@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks a host what a command with a receipt would find there, and changes nothing on it.
+/// Checks whether a host can run commands with receipts, without changing anything on it.
 ///
-/// The host judges itself by the same lines of sh as for a command, so that the answer cannot be another one.
+/// It runs the same shell code as a real command, so both give the same answer.
 package struct HostInspection: Hashable, Sendable {
     package let store: ReceiptStore
-    /// Unguessable letters and digits: they mark our lines among what a login prints.
+    /// Random letters and digits that distinguish our lines from login output.
     package let nonce: String
     /// Absolute paths of directories that probes must be able to read, if they exist.
     package let directories: [String]
@@ -30,7 +30,7 @@ package struct HostInspection: Hashable, Sendable {
         return program.script(running: "h_examine" + arguments, through: self.store)
     }
 
-    /// Reads what the host has sent; nil when our program did not run there.
+    /// Parses the host's output, or returns `nil` if our program did not run.
     package func answer(_ output: [UInt8]) -> HostReport? {
         let mark = "\(self.nonce) "
         var portrait = HostReport()
@@ -59,20 +59,22 @@ package struct HostInspection: Hashable, Sendable {
         return hasGreeted ? portrait : nil
     }
 
-    /// The number before the percentage in a line of `df -P -k`: the names around it may have blanks.
+    /// Returns the number before the percentage in a line of `df -P -k`.
+    ///
+    /// The surrounding names may contain spaces.
     private static func freeKibibytes(_ words: [String]) -> Int64? {
         words.lastIndex { $0.hasSuffix("%") }.flatMap { $0 > 0 ? Int64(words[$0 - 1]) : nil }
     }
 }
 
-/// What a host says of itself.
+/// The information that a host reports about itself.
 package struct HostReport: Hashable, Sendable {
     package var shell = ""
     package var secondsSinceEpoch: Int64?
-    /// Why it would refuse every command.
+    /// The reason that it would refuse every command.
     package var refusal: ReceiptRefusal?
     package var folder = ""
-    /// The folder itself if it is there, else the nearest one above it.
+    /// The receipt directory if it exists, or else its nearest existing ancestor.
     package var nearest = ""
     package var isWritable = false
     package var freeKibibytes: Int64?

@@ -1,25 +1,25 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a host says about one effect.
+/// A host's answer about one effect.
 package enum ReceiptAnswer: Hashable, Sendable {
-    /// The store is there and has our term.
+    /// The receipt store exists and has our term.
     case opened
     /// The command has not run.
     ///
-    /// Sealed, it cannot run any more under this id. Otherwise a start that is still on its way may run it yet.
+    /// If it is sealed, it can never run under this id. Otherwise a start request that is still in flight may run it.
     case never(sealed: Bool)
     /// It was claimed this long ago and has not ended.
     case running(for: Duration)
-    /// It ended, and nothing of it that could be ended is left.
+    /// It ended, and none of its killable processes remain.
     case done(ReceiptEnding)
-    /// The host decided against it: by this request nothing was started, nothing was stopped.
+    /// The host refused the request, and started and stopped nothing.
     case refused(ReceiptRefusal)
-    /// It may or may not have happened.
+    /// The command may or may not have run.
     case doubt(ReceiptDoubt)
-    /// These runs have receipts that are old enough to go.
+    /// These runs have receipts that are old enough to remove.
     case stored(runs: [ReceiptID])
-    /// Of the runs that were named, so many receipts went and so many are still there.
+    /// The numbers of removed and remaining receipts of the named runs.
     case swept(removed: Int, kept: Int)
 }
 
@@ -27,13 +27,14 @@ package enum ReceiptAnswer: Hashable, Sendable {
 package struct ReceiptEnding: Hashable, Sendable {
     package enum Cause: String, Hashable, Sendable {
         case exited
-        /// Its time was over, and the host ended it.
+        /// The host killed it at its timeout.
         case timedOut = "timeout"
-        /// Somebody asked for it.
+        /// It was stopped on request.
         case stopped
     }
 
-    /// The exit status as a shell counts: 126 not executable, 127 not found, 128 and the signal's number.
+    /// The exit status by shell convention: 126 for not executable, 127 for not found, and 128 plus the number of a
+    /// signal.
     package var status: Int32
     package var cause: Cause
 
@@ -42,49 +43,57 @@ package struct ReceiptEnding: Hashable, Sendable {
         self.cause = cause
     }
 
-    /// The signal that a shell's status stands for, if it stands for one.
+    /// The signal that the exit status implies, if any.
     ///
-    /// No shell can tell a death by signal 15 from `exit 143`, and so neither can we.
+    /// A shell cannot distinguish death by signal 15 from `exit 143`.
     package var presumedSignal: Int32? {
         (129...192).contains(self.status) ? self.status - 128 : nil
     }
 }
 
-/// Why a host did not do what it was asked.
+/// The reason that a host refused a request.
 package enum ReceiptRefusal: Hashable, Sendable {
-    /// A newer engine has spoken to this host.
+    /// An engine with a newer term has contacted this host.
     case olderTerm(current: UInt64)
     case budgetSpent
-    /// Somebody decided earlier that this effect must not start; the word says who: `asked`, `stopped`, `budget`, `term`,
-    /// `launch` (the supervisor could not be started), `swept` (its run has ended long ago), `lost` or `unclaimed` (what claimed it went away before it began).
+    /// The effect was sealed and must not start.
+    ///
+    /// The cause is `asked`, `stopped`, `budget`, `term`, `launch` (the supervisor could not be started), `swept` (its
+    /// run ended long ago), `lost` or `unclaimed` (the claiming process exited before the command began).
     case sealed(because: String)
-    /// The store is not the one the caller knows; `nil` when there is none.
+    /// The receipt store is not the expected one.
+    ///
+    /// `found` is `nil` if there is no store.
     case anotherStore(found: StoreIncarnation?)
     case unsupportedShell(String)
     case unsupportedHost(String)
     case storeUnwritable(String)
     case noWorkingDirectory(String)
-    /// There is no process that could have become the command.
+    /// No process was launched that could run the command.
     case notLaunched(String)
 }
 
-/// Why nobody can say whether, or how, a command ended.
+/// The reason that a command's outcome is in doubt.
 package enum ReceiptDoubt: Hashable, Sendable {
-    /// The host has restarted since. If the command had ended before, this is its status.
+    /// The host has rebooted.
+    ///
+    /// The status is set if the command ended before the reboot.
     case restarted(recordedStatus: Int32?)
-    /// The store is not the one the effect was claimed in; `nil` when there is none.
+    /// The receipt store is not the one in which the effect was claimed.
+    ///
+    /// `found` is `nil` if there is no store.
     case anotherStore(found: StoreIncarnation?)
     /// The receipt vanished while the command ran.
     case receiptVanished
-    /// It began, nothing of it lives, and its end was not recorded: somebody killed the supervisor.
+    /// The command began and has no live process, but its end was not recorded, so its supervisor was killed.
     case endNotRecorded
     /// It outlived KILL, or could not be signalled.
     case notConfirmedGone
-    /// The receipt was torn when it was written.
+    /// The receipt is incomplete because of a torn write.
     case damaged
-    /// No receipt, and it may have been swept.
+    /// There is no receipt, but it may have been swept.
     case maybeSwept
-    /// The answer broke off, or was not ours.
+    /// The answer was truncated or did not come from our program.
     case unreadable(String)
 }
 
@@ -124,9 +133,9 @@ extension ReceiptDoubt: CustomStringConvertible {
     }
 }
 
-/// Everything one program said.
+/// The complete result of one program.
 package struct ReceiptReport: Hashable, Sendable {
-    /// What the host told about its store and itself before it answered.
+    /// The state of the store and the host clock, reported before the answer.
     package struct StoreReading: Hashable, Sendable {
         package var incarnation: StoreIncarnation
         /// When the program arrived, on the host's clock.
@@ -156,7 +165,7 @@ package struct ReceiptReport: Hashable, Sendable {
     }
 }
 
-/// What is kept of one stream.
+/// The retained part of one output stream.
 package struct ReceiptOutput: Hashable, Sendable {
     package var head: [UInt8] = []
     /// The end of the stream; empty unless something between it and the head was left out.

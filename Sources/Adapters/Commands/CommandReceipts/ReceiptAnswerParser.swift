@@ -1,26 +1,28 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads what a program sends, as it comes.
+/// Parses a receipt program's output incrementally.
 ///
-/// Bytes before the first mark are the login's chatter. After a mark `out` or `err` come bytes of the command, until the
-/// next mark. Anything that does not fit ends in *in doubt*: an answer is believed whole or not at all.
+/// Bytes before the first marker are login output. An `out` or `err` marker is followed by command output up to the
+/// next marker. Any malformed output makes the result *in doubt*: a partial answer is never used.
 package struct ReceiptAnswerParser: Sendable {
     package enum Stream: Hashable, Sendable {
         case standardOutput
         case standardError
     }
 
-    /// For who shows output while the command runs.
+    /// An event for displaying output while the command runs.
     package enum Event: Hashable, Sendable {
         case output(Stream, [UInt8])
-        /// Forget what was shown of this stream: the host begins it anew.
+        /// The host is resending this stream from the start, so discard what was shown.
         case restarted(Stream)
-        /// Here something is left out; what follows is the stream's end.
+        /// Output was omitted here.
+        ///
+        /// The tail of the stream follows.
         case gap(Stream)
     }
 
-    /// The longest line after a mark; a login shell's path or a system's error message fits easily.
+    /// The maximum line length after a marker, with ample room for a login shell's path or a system error message.
     private static let longestLine = 8_192
     private static let chatterLimit = 1_024
 
@@ -35,9 +37,11 @@ package struct ReceiptAnswerParser: Sendable {
     private var output = ReceiptOutput()
     private var errors = ReceiptOutput()
 
+    /// Creates a parser for one program's output.
+    ///
     /// - Parameters:
-    ///   - nonce: the one the program was written with.
-    ///   - outputLimit: the command's; the parser keeps no more than that of either end of a stream, whatever is sent.
+    ///   - nonce: The nonce that the program was generated with.
+    ///   - outputLimit: The command's output limit. The parser keeps at most this much of each end of a stream.
     package init(nonce: String, outputLimit: Int = 65_536) {
         self.mark = [UInt8(ascii: "\n")] + Array(nonce.utf8) + [UInt8(ascii: " ")]
         self.outputLimit = outputLimit
@@ -74,16 +78,16 @@ package struct ReceiptAnswerParser: Sendable {
             self.pending = []
             return events
         }
-        // What is left may end with the beginning of a mark.
+        // The remainder may end with a partial marker.
         let kept = max(start, self.pending.count - self.mark.count + 1)
         self.deliver(self.pending[start..<kept], to: &events)
         self.pending.removeFirst(kept)
         return events
     }
 
-    /// Closes the books when the transport has no more bytes.
+    /// Returns the report once the transport has no more bytes.
     ///
-    /// `exitStatus` is what the shell exited with, or `nil` when the connection broke.
+    /// `exitStatus` is the shell's exit status, or `nil` if the connection broke.
     package mutating func finish(exitStatus: Int32?) -> ReceiptReport {
         ReceiptReport(
             answer: self.answer ?? self.missingAnswer(exitStatus: exitStatus),
@@ -93,9 +97,10 @@ package struct ReceiptAnswerParser: Sendable {
         )
     }
 
-    /// The program greets before it touches anything.
+    /// Returns the answer to use if the program sent none.
     ///
-    /// A shell that ended in order without the greeting did not run it.
+    /// The program sends a greeting before it changes anything, so a shell that exited normally without the greeting
+    /// did not run it.
     private mutating func missingAnswer(exitStatus: Int32?) -> ReceiptAnswer {
         guard !self.sawHello else {
             return .doubt(.unreadable("the output ended before the result"))
@@ -192,7 +197,7 @@ package struct ReceiptAnswerParser: Sendable {
 
 extension ReceiptOutput {
     fileprivate mutating func append(_ bytes: ArraySlice<UInt8>, limit: Int) {
-        // A stream that is a little too long for one limit is sent whole: both ends without a gap.
+        // A stream that is only slightly over the limit is sent whole, without a gap.
         let room = self.isTruncated ? limit - self.tail.count : 2 * limit - self.head.count
         if self.isTruncated {
             self.tail += bytes.prefix(max(room, 0))

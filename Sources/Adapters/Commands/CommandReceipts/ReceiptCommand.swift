@@ -18,7 +18,7 @@ package struct ShellWord: Hashable, Sendable, ExpressibleByStringLiteral {
     }
 }
 
-/// A command that shall happen at most once.
+/// A command that must run at most once.
 package struct ReceiptCommand: Hashable, Sendable {
     package struct Variable: Hashable, Sendable {
         package var name: String
@@ -30,11 +30,15 @@ package struct ReceiptCommand: Hashable, Sendable {
         }
     }
 
-    /// Bounds that the kernel or good manners set; beyond them ``ReceiptWrapper/start(_:)`` throws.
+    /// Limits set by the kernel or by policy.
+    ///
+    /// ``ReceiptWrapper/start(_:)`` throws if one is exceeded.
     package enum Limits {
-        /// The kernel takes 128 KiB for one argument or variable, its name and NUL included.
+        /// The kernel allows 128 KiB for one argument or variable, including its name and NUL.
         package static let word = 131_072 - 256
-        /// All words and variables together; the kernel takes 2 MiB where the stack has its usual 8 MiB.
+        /// The limit for all words and variables together.
+        ///
+        /// The kernel allows 2 MiB with the usual 8 MiB stack.
         package static let allWords = 1_048_576
         package static let variables = 256
         package static let standardInput = 1_048_576
@@ -44,29 +48,33 @@ package struct ReceiptCommand: Hashable, Sendable {
     }
 
     package var id: ReceiptID
-    /// The program and its arguments, byte for byte; no shell looks at them.
+    /// The program and its arguments, passed verbatim without shell interpretation.
     package var words: [ShellWord]
     package var environment: [Variable]
-    /// An absolute path; without it the command starts where the login does.
+    /// An absolute path, or `nil` to start in the login directory.
     package var workingDirectory: String?
-    /// Without it the command reads end of file.
-    package var standardInput: [UInt8]?
-    /// The time left.
+    /// The standard input.
     ///
-    /// It counts on the host's clock from the arrival of the wrapper; what is spent before the command
-    /// starts is missing afterwards, and if nothing is left it does not start.
+    /// If it is `nil`, the command reads end of file.
+    package var standardInput: [UInt8]?
+    /// The remaining time.
+    ///
+    /// It is measured on the host's clock from the wrapper's arrival, so setup time counts against it. If no time is
+    /// left, the command does not start.
     package var budget: Duration
-    /// The same end as a moment on the host's clock, for who has read that clock: it covers the way to the host, too.
+    /// The same limit as a time on the host's clock, if that clock has been read.
+    ///
+    /// It also covers the network delay.
     package var deadline: HostMoment?
-    /// From TERM to KILL.
+    /// The time from TERM to KILL.
     package var grace: Duration
-    /// How many bytes of each stream are kept from its beginning, and as many from its end.
+    /// The number of bytes kept from each end of each stream.
     ///
     /// 0 sends no output.
     package var outputLimit: Int
-    /// Whether it was given secrets.
+    /// Whether the command receives secrets.
     ///
-    /// It may print them, so what it printed is removed from the host once it has been sent.
+    /// It may print them, so its output is removed from the host once it has been sent.
     package var holdsSecrets: Bool
 
     package init(
@@ -99,14 +107,14 @@ package struct ReceiptCommand: Hashable, Sendable {
             ?? ["sh", "-c", ShellWord(script), "selfheal-script"] + arguments
     }
 
-    /// How long the host may take to answer when all goes as badly as it may: the budget, the grace, KILL, and its record.
+    /// The worst-case time until the host answers: the budget, the grace period, KILL, and recording the result.
     package var answersWithin: Duration {
         self.budget + self.grace + ReceiptWrapper.confirmation
     }
 }
 
 extension ReceiptCommand {
-    /// Names that a shell sets, guards or gives a meaning of its own; under them a value would not arrive as it was.
+    /// Variable names that a shell sets, protects or interprets, so that a value would not arrive unchanged.
     private static let ownedByShell: Set<String> = [
         "BASHOPTS", "BASHPID", "BASH_VERSINFO", "DIRSTACK", "EPOCHREALTIME", "EPOCHSECONDS", "EUID", "FUNCNAME",
         "GROUPS",
@@ -114,7 +122,7 @@ extension ReceiptCommand {
         "SHELLOPTS", "SHLVL", "SRANDOM", "UID", "_",
     ]
 
-    /// Refuses what no host could carry out as it is meant.
+    /// Throws if no host could execute the command as specified.
     package func check() throws(ReceiptError) {
         try self.checkWords()
         try self.checkEnvironment()

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a command cannot be sent at all.
+/// The reason that a command cannot be sent.
 ///
-/// Thrown before anything leaves the engine. What a host refuses is not an error but a ``ReceiptAnswer``.
+/// It is thrown before anything leaves the engine. A host's refusal is a ``ReceiptAnswer``, not an error.
 package struct ReceiptError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: String, Hashable, Sendable {
         case malformedName
@@ -14,7 +14,7 @@ package struct ReceiptError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     package var code: Code
-    /// What is wrong, with the value's place named, and what to do about it.
+    /// The problem, its location and the fix.
     package var message: String
 
     package var description: String {

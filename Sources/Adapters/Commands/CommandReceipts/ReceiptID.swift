@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The name of one receipt on a target: one effect, one attempt, one host.
+/// The name of one receipt on a target, unique to one effect, attempt and host.
 ///
-/// It is the name of a folder there, hence the narrow alphabet. It must never be used for a second command: the receipt
-/// of the first would answer for it.
+/// It becomes a directory name, so few characters are allowed. Never reuse it for a second command, which would get the
+/// first one's result.
 package struct ReceiptID: Hashable, Sendable, CustomStringConvertible {
     package static let longest = 120
 
@@ -37,10 +37,10 @@ package struct ReceiptID: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What tells one store of receipts from another that took its place.
+/// Distinguishes a receipt store from another that replaced it.
 ///
-/// A folder that was deleted and made anew has another incarnation, and so "there is no receipt" no longer means
-/// "it never ran". Whoever starts a command remembers the incarnation first and asks with it.
+/// A directory that was deleted and recreated has a new incarnation, and a missing receipt then no longer proves that a
+/// command never ran. The engine records the incarnation before starting a command, and sends it with later queries.
 package struct StoreIncarnation: Hashable, Sendable, CustomStringConvertible {
     package let text: String
 

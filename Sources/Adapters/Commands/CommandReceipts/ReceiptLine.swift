@@ -1,18 +1,22 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The lines of a receipt, for whoever writes one without a shell; `ShellText+Receipt.swift` says what they mean.
+/// Formats receipt lines for the local supervisor, which has no shell.
+///
+/// `ShellText+Receipt.swift` documents the format.
 package enum ReceiptLine {
-    /// Who claims an effect: a process, by its number and the tick of its birth.
+    /// Returns the line that claims an effect for a process, identified by its id and start tick.
     package static func claim(term: Int64, at moment: HostMoment, process: Int32, birth: Int64) -> String {
         "v1 claimed \(term) \(moment.boot) \(moment.sinceBoot.centiseconds) \(process) \(birth) .\n"
     }
 
-    /// Why it must not begin, under the name `pid`.
+    /// Returns the line for the `pid` file that prevents the command from starting.
     package static func seal(because reason: String, at moment: HostMoment) -> String {
         "v1 sealed \(reason) \(moment.boot) \(moment.sinceBoot.centiseconds) 0 .\n"
     }
 
-    /// As long as a status: it keeps the room for one, so that a disk that fills up later cannot take it away.
+    /// A placeholder as long as a status line.
+    ///
+    /// It reserves space, so that the status can still be written if the disk fills up.
     package static let room = "." + String(repeating: " ", count: 62) + "\n"
 }

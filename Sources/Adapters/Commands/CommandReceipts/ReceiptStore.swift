@@ -1,27 +1,27 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Where receipts are kept on a host, and how its shell is reached.
+/// The location of the receipts on a host, and the way to reach its shell.
 package struct ReceiptStore: Hashable, Sendable {
-    /// Who reads the command line we send.
+    /// The shell that interprets our command line.
     package enum Access: Hashable, Sendable {
         /// The user's login shell, as over SSH. One that is not a POSIX shell is refused.
         case loginShell
-        /// Nobody: the line is run by `/bin/sh -c`, and `SHELL` says nothing about it.
+        /// No login shell: `/bin/sh -c` runs the line, and `SHELL` is irrelevant.
         case direct
     }
 
     package static let defaultFolder = ".selfheal/effects"
 
-    /// An absolute path, or a path below the home folder of the user whom the receipts belong to.
+    /// An absolute path, or a path relative to the home directory of the user who owns the receipts.
     ///
-    /// Terms are kept in it: engines that do not share a succession of terms must not share a folder. It must be on a disk
-    /// of the host; a folder that several hosts mount answers *in doubt* for every one but the host that wrote.
+    /// Terms are kept here, so engines with independent terms must not share a directory. It must be on a local disk: a
+    /// shared mount answers *in doubt* on every host except the one that wrote the receipt.
     package let folder: String
     package let access: Access
-    /// Words before `sh`, such as `sudo -n -H -u kafka --`.
+    /// The words before `sh`, such as `sudo -n -H -u kafka --`.
     ///
-    /// Everything happens behind them, receipts and killing included, so a command and whoever ends it are the same user.
+    /// They apply to everything, including receipts and killing, so the same user runs and stops a command.
     package let become: [String]
 
     package init(
@@ -49,10 +49,11 @@ package struct ReceiptStore: Hashable, Sendable {
     }
 }
 
-/// What a transport sends: one line for the shell, and bytes for its standard input, which must then be closed.
+/// The data that a transport sends: one shell command line, and bytes for its standard input, which must then be
+/// closed.
 ///
-/// The line is short and the same for every command. All that differs travels as input, where no length limit applies and
-/// no `ps` shows it. Input that arrives only in part is a syntax error to the shell, and so does nothing.
+/// The line is short and the same for every command. Everything else is sent as input, which has no length limit and
+/// does not appear in `ps`. Truncated input is a shell syntax error, so it runs nothing.
 package struct RemoteScript: Hashable, Sendable {
     package var commandLine: String
     package var standardInput: [UInt8]

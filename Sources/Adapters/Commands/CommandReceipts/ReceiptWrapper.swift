@@ -1,47 +1,49 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Writes the sh programs by which an engine speaks to a store of receipts.
+/// Generates the sh programs that an engine uses to access a receipt store.
 ///
 /// ```
 ///              start                     supervisor writes
 ///     never ──────────▶ running ────────────────────────────▶ done(status)
-///       │ ask, stop        │ power loss, lost folder, killed supervisor
+///       │ ask, stop        │ power loss, lost directory, killed supervisor
 ///       ▼                  ▼
 ///     sealed            in doubt
 /// ```
 ///
-/// Whatever is sent twice, late or by two engines at once, the command starts at most once, and never for an older term
-/// than the store has seen. Sending the same ``start(_:)`` again attaches to what the first one began.
+/// A command starts at most once, even if it is sent twice, late or by two engines, and never for a term older than one
+/// that the store has seen. Sending the same ``start(_:)`` again attaches to the first execution.
 package struct ReceiptWrapper: Hashable, Sendable {
-    /// How long past budget and grace the host needs to see that KILL has worked and to write it down.
+    /// The time after the budget and grace period that the host needs to confirm KILL and record the result.
     package static let confirmation = Duration.seconds(10)
-    /// How long a receipt is kept at least.
+    /// The minimum time that a receipt is kept.
     package static let keptFor = Duration.seconds(7 * 86_400)
-    /// From this age on a missing receipt is no proof.
+    /// The age from which a missing receipt no longer proves that a command never ran.
     ///
-    /// A day less than ``keptFor``: the engine's clock and the host's need not agree.
+    /// It is one day less than ``keptFor``, to allow for clock skew between the engine and the host.
     package static let provesFor = Duration.seconds(6 * 86_400)
-    /// How many receipts one sweep removes; what is left goes with another.
+    /// The maximum number of receipts that one sweep removes.
     package static let sweepBatch = 500
-    /// How many runs one sweep may be about.
+    /// The maximum number of runs in one sweep.
     package static let sweepRuns = 64
-    /// How many names of swept runs a store keeps; the names that sort first are forgotten first.
+    /// The maximum number of swept run names that a store keeps.
+    ///
+    /// The names that sort first are dropped first.
     package static let sweptNames = 10_000
 
     package let store: ReceiptStore
-    /// The fencing number of the engine.
+    /// The engine's fencing number.
     ///
-    /// Every verb raises the store to it and is refused when the store has seen a higher.
+    /// Every verb raises the store's term to it, and is refused if the store has seen a higher one.
     package let term: Int64
-    /// Unguessable letters and digits, fresh for each program: they mark our lines among the command's.
+    /// Random letters and digits, new for each program, that distinguish our lines from the command's output.
     package let nonce: String
-    /// The store the caller knows.
+    /// The expected incarnation of the store.
     ///
-    /// Another in its place answers *in doubt*, and is refused a start.
+    /// A different store answers *in doubt* and refuses to start commands.
     ///
-    /// Without it a missing store is in doubt all the same, unless the verb is ``open()``; but one that was deleted
-    /// *and* made anew goes unnoticed. So open first, remember, then start.
+    /// If this is `nil`, a missing store is still in doubt for every verb except ``open()``, but a store that was
+    /// deleted and recreated goes unnoticed. Open the store and record its incarnation before starting a command.
     package let incarnation: StoreIncarnation?
 
     package init(
@@ -70,7 +72,7 @@ package struct ReceiptWrapper: Hashable, Sendable {
         self.incarnation = incarnation
     }
 
-    /// Makes the store where there is none, and reads its incarnation and the host's clock.
+    /// Creates the store if needed, and reads its incarnation and the host's clock.
     package func open() -> RemoteScript {
         var program = self.program(lack: "doubt")
         program.set("h_create", "1")
@@ -78,7 +80,9 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_open", through: self.store)
     }
 
-    /// Claims, runs, sends output as it comes, and answers with the end; or attaches to what was claimed before.
+    /// Claims and runs a command, streams its output and reports its end.
+    ///
+    /// If it was already claimed, attaches to it instead.
     package func start(_ command: ReceiptCommand) throws(ReceiptError) -> RemoteScript {
         try command.check()
         var program = self.program(lack: "refused")
@@ -95,11 +99,11 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_start", through: self.store)
     }
 
-    /// Answers what became of an effect, without waiting.
+    /// Queries the state of an effect without waiting.
     ///
-    /// `begunAgo` is the age of the effect by the engine's clock, or nothing when that clock cannot tell: past ``provesFor`` a missing
-    /// receipt may have been swept, or removed by hand, and is in doubt. `sealing` makes "never" stay true: a start still on its way will be
-    /// refused.
+    /// `begunAgo` is the effect's age by the engine's clock, or `nil` if that is unknown. After ``provesFor``, a
+    /// missing receipt may have been swept or removed manually, and is in doubt. `sealing` makes a "never" answer
+    /// permanent, by refusing any start that is still in flight.
     package func ask(
         _ id: ReceiptID,
         begunAgo: Duration?,
@@ -119,7 +123,9 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_ask", through: self.store)
     }
 
-    /// Waits for the end, sending the output past what the caller has, and answers *running* when patience is over.
+    /// Waits for the command to end and streams the output that the caller lacks.
+    ///
+    /// Answers *running* if the wait times out.
     package func attach(
         _ id: ReceiptID,
         patience: Duration,
@@ -138,10 +144,11 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_attach", through: self.store)
     }
 
-    /// Ends the command: TERM to its whole session, a grace, KILL, and the answer once nobody is left.
+    /// Stops a command: sends TERM to its whole session, then KILL after the grace period, and answers once no process
+    /// remains.
     ///
-    /// What was never started is sealed, unless its receipt may have been swept. What had ended is left alone: the daemons it left behind
-    /// belong to the host.
+    /// A command that never started is sealed, unless its receipt may have been swept. A command that has ended is left
+    /// alone, including any daemons that it started.
     package func stop(
         _ id: ReceiptID,
         begunAgo: Duration?,
@@ -164,9 +171,9 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_stop", through: self.store)
     }
 
-    /// Answers with the runs that have receipts which are old enough to go, at most ``sweepRuns``.
+    /// Lists at most ``sweepRuns`` runs that have receipts old enough to remove.
     ///
-    /// A run is what stands before the first full stop of a receipt's name.
+    /// A receipt's run is the part of its name before the first dot.
     package func list(skipping count: Int = 0) -> RemoteScript {
         var program = self.sweeping()
         program.set("h_skip", Int64(max(count, 0)))
@@ -174,12 +181,13 @@ package struct ReceiptWrapper: Hashable, Sendable {
         return program.script(running: "h_list", through: self.store)
     }
 
-    /// Removes the receipts of these runs whose commands have ended, and did so long enough ago.
+    /// Removes these runs' receipts whose commands ended long enough ago.
     ///
-    /// Only runs that have ended and will never ask again may be named. A receipt stays while its command runs, and while it is younger than
-    /// ``keptFor`` on the host's clock. A receipt that is damaged or from before the last boot has no age on that clock, so the engine vouches for it.
+    /// Name only runs that have ended and will never query their receipts again. A receipt is kept while its command
+    /// runs, and while it is younger than ``keptFor`` on the host's clock. A receipt that is damaged or predates the
+    /// last boot has no age on that clock, so the engine's word is trusted.
     ///
-    /// The names of the runs stay behind. From then on nothing of them is started, and what is missing of them is in doubt.
+    /// The run names are kept. Afterwards no command of these runs can start, and their missing receipts are in doubt.
     package func sweep(_ runs: [ReceiptID]) -> RemoteScript {
         var program = self.sweeping()
         program.set("h_batch", Int64(Self.sweepBatch))

@@ -8,18 +8,18 @@ package import RunVocabulary
 package import SSHClient
 import SystemIO
 
-/// Asks the hosts of an inventory how they are, many at once, and waits for none longer than it may take.
+/// Inspects the hosts of an inventory concurrently, with a timeout for each.
 package struct HostInspector: Sendable {
-    /// As many as `sshd` on one machine and our own descriptors bear easily.
+    /// The concurrency, which both a shared `sshd` and our descriptor limit handle easily.
     private static let atOnce = 64
-    /// For one host, resolving its name and connecting included.
+    /// The timeout for one host, including name resolution and connecting.
     private static let each = Milliseconds.seconds(15)
     private static let connecting = Duration.seconds(7)
-    /// A login that prints a novel is no reason to keep it.
+    /// The output limit, which protects against verbose logins.
     private static let outputLimit = 64 << 10
 
     private let client: SSHClient
-    /// For all of them together.
+    /// The timeout for all hosts together.
     private let limit: Milliseconds
     private let clock = SystemWallClock()
 
@@ -28,7 +28,9 @@ package struct HostInspector: Sendable {
         self.limit = limit
     }
 
-    /// `family` names the folder below the receipts' one that the store's engine uses, if it has run before.
+    /// Inspects the nodes.
+    ///
+    /// `family` is the store's subdirectory for receipts, if its engine has run before.
     package func visit(_ nodes: [Node], family: String?) async -> [HostFacts] {
         let start = self.clock.now
         return await withTaskGroup(of: (Int, HostFacts).self) { group in
@@ -140,7 +142,7 @@ package struct HostInspector: Sendable {
             let says = failure.refusalToBecome(at: place) ?? failure.description
             return .stopped(at: .shell, passed: HostCheck.shell.earlier, says: says)
         }
-        // The host read its clock between the two, and shows whole seconds.
+        // The host read its clock between these two times, and reports whole seconds.
         let middle = Double(before.milliseconds + after.milliseconds) / 2_000
         var answer = HostAnswer(
             shell: portrait.shell,
@@ -171,7 +173,7 @@ extension ReceiptRefusal {
 }
 
 extension SSHError.Code {
-    /// How far we had come when it happened.
+    /// The check during which the error occurred.
     fileprivate var check: HostCheck {
         switch self {
         case .invalidHost, .nameNotFound, .timedOut(.resolve): .name
@@ -183,10 +185,10 @@ extension SSHError.Code {
         case .invalidCommand, .connectionLost, .channelRefused, .timedOut(.open), .timedOut(.command): .shell
         }
     }
-    /// What was seen to be fine on the way there.
+    /// Returns the checks that passed before the error.
     ///
-    /// What is wrong with keys on our side is found when the name is known, and before anything is sent; behind a jump host the name is the
-    /// jump host's affair.
+    /// Problems with our own keys are found after name resolution and before anything is sent. Behind a jump host, the
+    /// jump host resolves the name.
     fileprivate func passed(throughJump: Bool) -> [HostCheck] {
         switch self {
         case .unknownHostKey: []

@@ -3,18 +3,18 @@
 
 package import RunVocabulary
 
-/// Remembers which store of receipts each host had when a run first started a command there.
+/// Records which receipt store each host had when a run first started a command there.
 ///
-/// "There is no receipt" means "it never ran" only in the store in which it would have been claimed. So the name of that store is durable
-/// before the first command is started, and the engine that asks after a crash asks with it.
+/// A missing receipt proves that a command never ran only in the store where it would have been claimed. That store's
+/// incarnation is therefore persisted before the first command, and a restarted engine sends it with its inquiries.
 ///
-/// One memory belongs to one run, whose inventory is pinned: the name of a node means one host in it, whatever another run calls so. All
-/// commands of a run on a host use one store of receipts; when it was deleted and begun anew, that run starts nothing more there.
+/// Each instance belongs to one run, whose pinned inventory maps a node name to one host. All of a run's commands on a
+/// host use one receipt store. If that store is recreated, the run starts nothing more there.
 package protocol IncarnationMemory: Sendable {
     func incarnation(at place: String) async throws -> String?
-    /// Returns when it is durable.
+    /// Persists an incarnation, and returns when it is durable.
     func remember(_ incarnation: String, at place: String) async throws
-    /// Whether it was found there for this very run a moment ago, and need not be looked for again.
+    /// Whether the incarnation was read for this run just now, so that it need not be checked again.
     func justFound(at place: String) -> Bool
 }
 

@@ -6,13 +6,13 @@ import RunPlan
 import RunVocabulary
 import SSHClient
 
-/// Where commands are run, and receipts of them kept.
+/// The hosts on which commands run and receipts are kept.
 extension ReceiptCommandRunner {
     struct Place: Sendable {
         let name: String
         var transport: any ShellTransport
         let store: ReceiptStore
-        /// What starts commands without a shell; on this machine alone.
+        /// The launcher that needs no shell, for the local machine only.
         var receipts: LocalReceipts?
     }
 
@@ -24,7 +24,7 @@ extension ReceiptCommandRunner {
 }
 
 extension ReceiptCommandRunner.Place {
-    /// The engine's own machine, with its receipts in `folder`.
+    /// Creates the place for the engine's own machine, with its receipts in `folder`.
     init(
         onThisMachine folder: String,
         _ term: Term,
@@ -70,7 +70,9 @@ extension ReceiptCommandRunner.Place {
 }
 
 extension SSHAccess {
-    /// Whether all that it says stays true: passphrases and an agent's place are looked up for each command.
+    /// Whether the settings can be cached.
+    ///
+    /// Passphrases and an agent's socket are looked up for each command.
     var needsNoSecret: Bool {
         let all = [self] + (self.jumps ?? []).map(\.access)
         return all.allSatisfy { $0.passphrase == nil && $0.agent == nil }

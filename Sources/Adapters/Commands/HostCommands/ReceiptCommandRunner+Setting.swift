@@ -6,9 +6,11 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Who runs a command, where, and with what.
+/// Applies a command's user, directory and environment.
 extension ReceiptCommandRunner {
-    /// What a place is remembered by: each user of a host has receipts of their own.
+    /// Returns a place's key.
+    ///
+    /// Each user of a host has separate receipts.
     static func placeName(of node: Node) -> String {
         guard let become = node.ssh?.become else {
             return node.name.text
@@ -20,13 +22,15 @@ extension ReceiptCommandRunner {
         let become = node.ssh?.become
         return try ReceiptStore(
             folder: (become?.receipts ?? ReceiptStore.defaultFolder) + (family.map { "/\($0)" } ?? ""),
-            // Whoever is become may have no login shell at all; the one that reads the line is the login's.
+            // The target user may have no login shell. The login user's shell reads the command line.
             access: become == nil ? .loginShell : .direct,
             become: become?.words ?? []
         )
     }
 
-    /// Why the program was not run as another user: it greets before it does anything, and no greeting came.
+    /// Returns the reason that switching users failed.
+    ///
+    /// The program sends a greeting before anything else, and none arrived.
     static func refusalToBecome(
         _ report: ReceiptReport,
         _ status: Int32?,

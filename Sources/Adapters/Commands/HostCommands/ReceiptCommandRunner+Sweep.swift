@@ -4,41 +4,41 @@
 import CommandReceipts
 package import RunVocabulary
 
-/// Knows which receipts nobody will ask for, and when a place was last looked through for them.
+/// Knows which receipts are no longer needed, and when each place was last swept.
 package protocol SweepRecords: Sendable {
-    /// When a place was last looked through; nothing where that is not known.
+    /// Returns the time of a place's last sweep, or `nil` if it is unknown.
     func lastSweep(at place: String) async throws -> Instant?
     func noteSweep(at place: String, _ moment: Instant) async throws
-    /// Those of the runs that have ended, and did so before the moment.
+    /// Returns the runs that ended before `moment`.
     func ended(_ runs: [RunID], before moment: Instant) async throws -> [RunID]
 }
 
-/// Taking away old receipts, when a run has ended.
+/// Sweeps old receipts when a run ends.
 ///
 /// ```
-///     place ──last look less than a day ago, or none known──▶ nothing
+///     place ──last sweep less than a day ago, or none known──▶ nothing
 ///       │ list: the host names the runs that have old receipts
 ///       ▼
-///     book: those that have ended, and long ago ──none──▶ noted
-///       │ sweep: the host removes what of them is over; list again while there is more
+///     store: those that have ended, and long ago ──none──▶ noted
+///       │ sweep: the host removes their finished receipts; list again while there is more
 ///       ▼
 ///     noted
 /// ```
 ///
-/// Nothing hangs on it: what fails is tried again when the next run ends.
+/// Sweeping is best effort. A failed sweep is retried when the next run ends.
 extension ReceiptCommandRunner {
-    /// How often a place is looked through at most.
+    /// The minimum interval between sweeps of a place.
     package static let sweepPause = Milliseconds(86_400_000)
-    /// How many places are spoken to at once.
+    /// The number of places that are swept concurrently.
     private static let sweepLanes = 16
     /// How many batches one sweep of a place may take; the next run that ends continues it.
     private static let sweepRounds = 256
-    /// How long one word with a host may take.
+    /// The timeout for one exchange with a host.
     private static let sweepPatience = Duration.seconds(10)
 
-    /// Looks through the places to which this run has spoken, within a time.
+    /// Sweeps the places that this run has used, within a time limit.
     ///
-    /// - Returns: how many receipts went.
+    /// - Returns: The number of receipts removed.
     @discardableResult
     package func sweep(by book: any SweepRecords, within patience: Duration) async -> Int {
         await withTaskGroup(of: Int?.self) { group in
@@ -75,7 +75,7 @@ extension ReceiptCommandRunner {
     private func sweep(_ place: Place, _ incarnation: StoreIncarnation, _ book: any SweepRecords) async throws -> Int {
         let now = self.now()
         guard let last = try await book.lastSweep(at: place.name) else {
-            // What is new here cannot be old yet.
+            // A new place cannot have old receipts.
             try await book.noteSweep(at: place.name, now)
             return 0
         }
@@ -84,7 +84,7 @@ extension ReceiptCommandRunner {
         }
         let before = Instant(milliseconds: now.milliseconds - Milliseconds(ReceiptWrapper.keptFor).count)
         var removed = 0
-        // Runs that the host keeps listing, and that must not hide the ones behind them.
+        // Count the runs that the host keeps listing, so that they do not hide later ones.
         var staying = 0
         for _ in 0..<Self.sweepRounds {
             let lister = try self.wrapper(at: place, incarnation: incarnation)

@@ -10,32 +10,32 @@ package import SSHClient
 import Synchronization
 import SystemIO
 
-/// Sends commands with a receipt on the target, so that each happens at most once and can be asked for afterwards.
+/// Sends commands with a receipt on the target, so that each runs at most once and its outcome can be queried later.
 package final class ReceiptCommandRunner: CommandRunner {
-    /// From TERM to KILL when a command is stopped.
+    /// The time from TERM to KILL when a command is stopped.
     static let grace = Duration.seconds(5)
-    /// How long whoever waits for a command may take to hear of its end from the host, before it is told what the stop heard.
+    /// How long a command's waiter may wait for the host's own report before it gets the stop's result.
     private static let echo = Duration.seconds(5)
 
-    /// What is known of a command that is under way.
+    /// The state of a command in flight.
     struct Flight {
         var act: Action
         var node: Node?
-        /// What waits for its end.
+        /// The task that waits for its end.
         var task: Task<CommandReport, Never>?
-        /// What a stop has found out.
+        /// The result of stopping it.
         var stopAnswer: CommandReport?
         var hasReceipt: Bool
     }
 
     struct State {
         var flights: [EffectID: Flight] = [:]
-        /// Told to stop before they were under way: tasks start in any order.
+        /// The commands that were stopped before they started, because tasks start in any order.
         var stoppedEarly: Set<EffectID> = []
         var pins: [String: ReceiptPin] = [:]
-        /// Where something may have been started.
+        /// The places on which a command may have been started.
         var places: [String: Place] = [:]
-        /// What nodes were turned into: keys are parsed, and no secret is in it.
+        /// A cache of each node's place, with parsed keys and no secrets.
         var placesOfNodes: [NodeName: (node: Node, place: Place)] = [:]
     }
 
@@ -50,11 +50,12 @@ package final class ReceiptCommandRunner: CommandRunner {
     private let objection: @Sendable (Action) -> String?
     let state = Mutex(State())
 
-    /// Sends nothing yet.
+    /// Creates a runner.
     ///
-    /// `family` names the succession of terms on every host: engines of another store have terms that say nothing about ours. `localFolder`
-    /// keeps the receipts of commands on the engine's own machine, which `supervisor` starts. `memory` knows which store of receipts each host had, and must outlive the
-    /// engine. `now` is the clock of the run's events. `objection` is asked when a host has let us in, which can take seconds, and must not wait.
+    /// `family` names this store's sequence of terms on every host, which is independent of other stores' terms.
+    /// `localFolder` holds the receipts of local commands, which `supervisor` starts. `memory` records each host's
+    /// receipt store and must outlive the engine. `now` is the clock of the run's events. `objection` is called after
+    /// connecting, which can take seconds, and must not block.
     package init(
         client: SSHClient,
         term: Term,
@@ -95,7 +96,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    /// Waits in a task of its own, which a stop that finds out more, or nothing at all, can end.
+    /// Waits for a command in a separate task, which a stop can cancel.
     private func wait(for act: Action, _ body: @escaping @Sendable () async -> CommandReport) async -> CommandReport {
         let task = Task.immediate { await body() }
         let isStopAsked = self.state.withLock { state in
@@ -103,7 +104,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             return state.stoppedEarly.contains(act.effect)
         }
         if isStopAsked, act.repeating == .never {
-            // It came before there was a task to cancel, and the host knows nothing that could be told to stop.
+            // The stop arrived before the task existed, and the host has nothing to stop.
             task.cancel()
         }
         let report = await withTaskCancellationHandler {
@@ -142,7 +143,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             case .report(let report) where !report.isUndecided: return CommandReport(report)
             case .notSent(let reason): return CommandReport(.notSent(reason: reason))
             case .report, .broken:
-                // The command does not end with the connection: go and find out.
+                // The command survives the lost connection, so query its outcome.
                 return await self.follow(act, at: place)
             }
         } catch let error as PlaceError {
@@ -153,14 +154,14 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    /// The place as an act is started there.
+    /// Returns the place as configured for starting this action.
     func place(_ place: Place, for act: Action) -> Place {
         var place = place
         place.transport = place.transport.heeding { [objection = self.objection] in objection(act) }
         return place
     }
 
-    /// On this machine by itself, elsewhere by the shell there.
+    /// Starts a command directly on this machine, or through the shell on another.
     private func start(
         _ command: ReceiptCommand,
         at place: Place,
@@ -205,7 +206,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                 }
                 let place = try self.place(of: node)
                 guard try await self.memory.incarnation(at: place.name) != nil else {
-                    // The store of receipts is remembered before anything is started in it, and here none is.
+                    // The receipt store is recorded before any command starts, and none is recorded here.
                     return CommandReport(.notSent(reason: "no command was ever started there"))
                 }
                 if wasStopped, let stopped = await self.stopGuarded(act, on: node) {
@@ -244,9 +245,9 @@ package final class ReceiptCommandRunner: CommandRunner {
         task?.cancel()
     }
 
-    /// Tries until the host says that nothing of the command is left, the command has ended, or patience has.
+    /// Tries to stop a command until the host confirms that it is gone, it ends, or the timeout passes.
     ///
-    /// - Returns: what is known then; nothing when the command has ended meanwhile.
+    /// - Returns: The resulting report, or `nil` if the command ended meanwhile.
     private func stopGuarded(_ act: Action, on node: Node?) async -> CommandReport? {
         let end = ContinuousClock.now + self.patience.stop
         var pause = Backoff(longest: .seconds(5))
@@ -296,7 +297,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    /// - Returns: whether somebody wanted it stopped before it was under way.
+    /// Registers a command, and returns whether it was stopped before it started.
     private func register(_ act: Action, on node: Node?) -> Bool {
         self.state.withLock { state in
             state.flights[act.effect] = Flight(act: act, node: node, hasReceipt: act.repeating != .never)
@@ -319,12 +320,12 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    // MARK: Finding out
+    // MARK: Inquiries
 
-    /// Asks again and again until the host says how the command ended, or its time and ours are up.
+    /// Polls the host until it reports how the command ended, or until the timeouts pass.
     ///
-    /// The question seals: a "never" is made final on the host, because a start may still be on its way, be it that of an engine that is gone or
-    /// our own over a connection that was lost.
+    /// The query seals the receipt, which makes a "never" final. A start may still be in flight, from a crashed engine
+    /// or over our own lost connection.
     private func follow(_ act: Action, at place: Place) async -> CommandReport {
         let clock = ContinuousClock()
         var pause = Backoff(longest: .seconds(4))
@@ -344,7 +345,7 @@ package final class ReceiptCommandRunner: CommandRunner {
                 case .doubt(.unreadable(let why)):
                     last = why
                     _ = await pause.rest()
-                // "Never" is only believed when it is sealed, and a refusal to answer is no answer.
+                // Trust "never" only if it is sealed. A refusal is not an answer.
                 case .never(sealed: false): return CommandReport(.inDoubt(reason: "its receipt is gone"))
                 case .refused(let refusal):
                     return CommandReport(.inDoubt(reason: "the host cannot report its result: \(refusal)"))
@@ -356,7 +357,7 @@ package final class ReceiptCommandRunner: CommandRunner {
             }
         }
         if isRunning, !Task.isCancelled {
-            // Whoever should have ended it on the host is gone: end it from here.
+            // The host's watcher is gone, so stop the command from here.
             let node = self.state.withLock { $0.flights[act.effect]?.node }
             if let stopped = await self.stopGuarded(act, on: node) {
                 return stopped
@@ -389,13 +390,13 @@ package final class ReceiptCommandRunner: CommandRunner {
         }
     }
 
-    /// How long ago it began at most; nothing when the clock was set back since and cannot tell.
+    /// Returns an upper bound on the action's age, or `nil` if the clock has since been set back.
     private func age(of act: Action) -> Duration? {
         let now = self.now()
         return now < act.askedAt ? nil : now.elapsed(since: act.askedAt).duration
     }
 
-    // MARK: Speaking
+    // MARK: Transport
 
     enum Spoken {
         case report(ReceiptReport)
@@ -403,7 +404,7 @@ package final class ReceiptCommandRunner: CommandRunner {
         case broken(String)
     }
 
-    /// Sends a program and reads its answer; of either end of a stream no more than `keeping` bytes are kept.
+    /// Sends a program and parses its answer, keeping at most `keeping` bytes from each end of a stream.
     func speak(
         _ script: RemoteScript,
         _ wrapper: ReceiptWrapper,
@@ -458,12 +459,12 @@ package final class ReceiptCommandRunner: CommandRunner {
         )
     }
 
-    /// How much of either end of a stream is kept; between the two stands a line that says so.
+    /// Returns the number of bytes kept from each end of a stream, leaving room for the gap marker.
     static func share(of act: Action) -> Int {
         max(act.outputLimit - CommandReport.gap.utf8.count, 0) / 2
     }
 
-    // MARK: Places
+    // MARK: Receipt locations
 
     func place(of node: Node?) throws(PlaceError) -> Place {
         guard let node, node.ssh?.needsNoSecret ?? false else {

@@ -5,10 +5,12 @@ import CommandReceipts
 package import RunVocabulary
 import Synchronization
 
-/// What a run remembers of a place before it starts anything there: which store of receipts it was, and on the engine's own machine in which boot.
+/// The identity of a place's receipt store, which a run records before starting anything there.
+///
+/// It includes the boot id for the local machine.
 struct ReceiptPin: Hashable, Sendable {
     let incarnation: StoreIncarnation
-    /// Nothing where receipts are flushed before a command begins.
+    /// `nil` where receipts are flushed before a command starts.
     let boot: String?
 
     init(_ incarnation: StoreIncarnation, boot: String?) {
@@ -33,7 +35,7 @@ struct ReceiptPin: Hashable, Sendable {
 }
 
 extension ReceiptCommandRunner.Spoken {
-    /// "It never ran" is no proof where the receipt may have gone with the machine's memory.
+    /// Downgrades a "never ran" answer to in doubt if a reboot may have lost the unflushed receipt.
     func believed(by pin: ReceiptPin?) -> Self {
         guard case .report(var report) = self, case .never = report.answer, let pin, pin.isFromEarlierBoot else {
             return self
@@ -43,14 +45,15 @@ extension ReceiptCommandRunner.Spoken {
     }
 }
 
-/// Which store of receipts each place has.
+/// Tracks the receipt store of each place.
 extension ReceiptCommandRunner {
     func pin(at place: Place) async throws -> ReceiptPin? {
         try await self.memory.incarnation(at: place.name).map { try ReceiptPin(text: $0) }
     }
 
-    /// The store's incarnation, read once per host and remembered before anything is started there: a store that was deleted and made anew is
-    /// then noticed, by a later engine too.
+    /// Returns the store's incarnation, which is read once per host and persisted before any command starts.
+    ///
+    /// Any later engine can then detect a recreated store.
     func incarnation(at place: Place) async throws -> StoreIncarnation? {
         if let known = self.state.withLock({ $0.pins[place.name] }) {
             return known.incarnation
@@ -78,7 +81,7 @@ extension ReceiptCommandRunner {
         return found
     }
 
-    /// Asks the place, which makes its store where there is none.
+    /// Reads the incarnation from the place, creating its store if needed.
     private func findIncarnation(at place: Place) async throws -> StoreIncarnation? {
         if let receipts = place.receipts, receipts.store.isOurs, let known = receipts.store.incarnation {
             return known
@@ -95,7 +98,7 @@ extension ReceiptCommandRunner {
         }
     }
 
-    /// Makes the store of receipts on this machine, where there is none, and tells it our term.
+    /// Creates the local receipt store if needed, and records our term in it.
     package static func prepareReceipts(
         in folder: String,
         term: Term,
@@ -118,7 +121,7 @@ extension ReceiptCommandRunner {
         supervisor.spares.prepare(receipts.store)
     }
 
-    /// The places where this engine has found or made a store of receipts, with that store's name.
+    /// The places where this engine has opened a receipt store, with their incarnations.
     var openedPlaces: [(place: Place, incarnation: StoreIncarnation)] {
         self.state.withLock { state in
             state.places.sorted { $0.key < $1.key }.compactMap { name, place in

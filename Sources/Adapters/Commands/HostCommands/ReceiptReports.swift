@@ -5,7 +5,7 @@ import CommandReceipts
 import RunCore
 import Synchronization
 
-/// The parser, for callbacks of the transport's thread.
+/// A thread-safe wrapper of the parser, for the transport's callbacks.
 final class ParserBox: Sendable {
     private let parser: Mutex<ReceiptAnswerParser>
 
@@ -23,17 +23,17 @@ final class ParserBox: Sendable {
 }
 
 package enum Nonce {
-    /// 32 of them, so that five bits choose one.
+    /// An alphabet of 32 characters, so that each takes five bits.
     private static let letters = Array("abcdefghijkmnpqrstuvwxyz23456789".utf8)
     private static let length = 32
     private static let lettersOfWord = 8
 
-    /// 160 bits, unguessable: a command's own output must not be able to pass for the wrapper's.
+    /// Returns 160 random bits, so that a command's output cannot imitate the wrapper's.
     package static func fresh() -> String {
         var generator = SystemRandomNumberGenerator()
         return String(unsafeUninitializedCapacity: Self.length) { text in
             for start in stride(from: 0, to: Self.length, by: Self.lettersOfWord) {
-                // Each question goes to the kernel.
+                // Each call to the generator is a system call, so use all bits of a word.
                 var word = generator.next()
                 for index in start..<(start + Self.lettersOfWord) {
                     text[index] = Self.letters[Int(word & 31)]
@@ -46,7 +46,7 @@ package enum Nonce {
 }
 
 extension ReceiptReport {
-    /// Whether the answer leaves open how the command ended, and asking again may tell.
+    /// Whether the answer leaves the outcome open, and another query may determine it.
     var isUndecided: Bool {
         switch self.answer {
         case .running, .doubt(.unreadable): true
@@ -96,7 +96,7 @@ extension ReceiptDoubt {
     /// Whether the command may still be running, or may yet begin.
     var leavesItRunning: Bool {
         switch self {
-        // A restart ends everything; a lost end is one of which nothing lives.
+        // A reboot ends all processes, and an unrecorded end means that none is left.
         case .restarted, .endNotRecorded: false
         case .anotherStore, .receiptVanished, .notConfirmedGone, .damaged, .maybeSwept, .unreadable: true
         }
@@ -104,20 +104,22 @@ extension ReceiptDoubt {
 }
 
 extension ReceiptCommandRunner {
-    /// How long hosts are waited for.
+    /// The timeouts for waiting on hosts.
     package struct RetrySettings: Sendable {
-        /// How long past the command's own time the host may take to answer, connecting included.
+        /// The time beyond the command's own timeout that the host may take to answer, including connecting.
         package var slack = Duration.seconds(20)
-        /// How long a command on the engine's own machine may take to begin; past it something on its way hangs, as a mount does whose server is gone.
+        /// The time that a local command may take to start.
+        ///
+        /// Beyond it something is hung, such as a mount whose server is gone.
         package var start = Duration.seconds(10)
-        /// How long a stop is tried: past it the command is in doubt, and says so.
+        /// How long to try to stop a command before it is reported as in doubt.
         package var stop = Duration.seconds(60)
 
         package init() {}
     }
 }
 
-/// Pauses that grow, so that a host that is away is not asked without rest.
+/// Exponential backoff for polling an unreachable host.
 struct Backoff {
     private var next = Duration.milliseconds(250)
     private let longest: Duration
@@ -126,7 +128,7 @@ struct Backoff {
         self.longest = longest
     }
 
-    /// - Returns: whether it was not cancelled.
+    /// Sleeps for the next delay, and returns `false` if the task was cancelled.
     mutating func rest() async -> Bool {
         defer { self.next = min(self.next * 2, self.longest) }
         return (try? await Task.sleep(for: min(self.next, self.longest))) != nil
@@ -134,7 +136,9 @@ struct Backoff {
 }
 
 extension ReceiptOutput {
-    /// Where something was left out, the character that was cut goes with it.
+    /// The output as text.
+    ///
+    /// A character that was split by the truncation is dropped.
     var text: String {
         guard self.isTruncated else {
             return String(decoding: self.head, as: UTF8.self)
@@ -146,7 +150,7 @@ extension ReceiptOutput {
 }
 
 extension [UInt8] {
-    /// Without the beginning of a character at the end that has lost the rest of it.
+    /// The bytes without a trailing partial character.
     fileprivate var droppingCutCharacter: ArraySlice<UInt8> {
         guard let start = self.suffix(4).lastIndex(where: { $0 & 0b1100_0000 != 0b1000_0000 }) else {
             return self[...]

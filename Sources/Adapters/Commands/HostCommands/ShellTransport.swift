@@ -5,15 +5,15 @@ import CommandReceipts
 import RunVocabulary
 import SSHClient
 
-/// Carries one sh program to a shell and its answer back.
+/// Sends one sh program to a shell and returns its output.
 protocol ShellTransport: Sendable {
-    /// Runs the program and hands its standard output to `onBytes` as it comes, in order.
+    /// Runs the program and streams its standard output to `onBytes`, in order.
     func run(
         _ script: RemoteScript,
         timeout: Duration,
         onBytes: @escaping @Sendable ([UInt8]) -> Void
     ) async -> ShellResult
-    /// Runs the program and hands all bytes of both streams to `onOutput`, however many there are.
+    /// Runs the program and streams both output streams to `onOutput`, without a limit.
     func stream(
         _ script: RemoteScript,
         timeout: Duration,
@@ -21,22 +21,24 @@ protocol ShellTransport: Sendable {
     ) async -> ShellResult
     /// Whether the transport itself kills the program's session when the timeout passes.
     var killsOnTimeout: Bool { get }
-    /// The same, which sends nothing if there is an objection once the shell is reached.
+    /// Returns a transport that checks `objection` after connecting, and sends nothing if there is one.
     func heeding(_ objection: @escaping @Sendable () -> String?) -> Self
 }
 
 extension ShellTransport {
-    /// Where it is reached at once, whoever objects has done so before.
+    /// A transport without a connection phase needs no second check.
     func heeding(_ objection: @escaping @Sendable () -> String?) -> Self { self }
 }
 
 enum ShellResult: Hashable, Sendable {
     case exited(status: Int32?, standardError: [UInt8])
-    /// Nothing of it can have run.
+    /// The program did not run.
     case notSent(reason: String)
-    /// It may have run, wholly or in part.
+    /// The program may have run, wholly or in part.
     case broken(reason: String)
-    /// It was ended before its own end, and nothing of its session is left. Only this machine's shell can be so sure.
+    /// The program was killed and its session is gone.
+    ///
+    /// Only the local transport can be sure of that.
     case ended(EarlyEnd)
 
     enum EarlyEnd: Hashable, Sendable {
@@ -45,7 +47,7 @@ enum ShellResult: Hashable, Sendable {
     }
 }
 
-/// Over SSH.
+/// The transport over SSH.
 struct SSHTransport: ShellTransport {
     let client: SSHClient
     let host: SSHHost
@@ -103,6 +105,6 @@ struct SSHTransport: ShellTransport {
         }
     }
 
-    /// Both streams of a command at their limit, head and tail, with room for the frames.
+    /// Enough for the head and tail of both streams at their limit, plus the frames.
     private static let outputLimit = 8 << 20
 }

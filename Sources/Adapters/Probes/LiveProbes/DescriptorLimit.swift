@@ -4,15 +4,15 @@
 import Glibc
 import Probes
 
-/// How many files and connections this process may have open at once.
+/// Raises this process's limit on open files.
 ///
-/// Most systems begin with 1,024, for the sake of old programs, and let a process take more by itself. We take what the inventory may need.
+/// Most systems default to 1,024 and let a process raise it. We raise it to what the inventory may need.
 package enum DescriptorLimit {
-    /// The store, sockets of operators, channels, local commands.
+    /// The descriptors for the store, operator sockets, channels and local commands.
     private static let base: UInt64 = 256
-    /// At the most: eight connections for commands, and probes beside them.
+    /// The maximum per node: eight command connections, plus probes.
     private static let most: UInt64 = 12
-    /// At the least each has a connection for commands, and so many are probed at once, however many there are.
+    /// The number of concurrent probe sockets, which is needed in addition to one command connection per node.
     private static let probes = UInt64(SocketProber.Limits().sockets)
 
     package struct Shortage: Error, Hashable, CustomStringConvertible {
@@ -28,9 +28,9 @@ package enum DescriptorLimit {
         }
     }
 
-    /// Raises the limit to what so many nodes may need, or as far as the hard limit lets us.
+    /// Raises the limit to what this many nodes may need, up to the hard limit.
     ///
-    /// - Throws: ``Shortage`` when not even a connection for each of them is allowed, and the usual probes beside it.
+    /// - Throws: ``Shortage`` if the hard limit does not allow one connection per node plus the usual probes.
     package static func raise(forNodes nodes: Int) throws(Shortage) {
         let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
         var limit = rlimit()
@@ -38,11 +38,11 @@ package enum DescriptorLimit {
         let wanted = try self.wanted(forNodes: nodes, soft: UInt64(limit.rlim_cur), hard: UInt64(limit.rlim_max))
         guard let wanted else { return }
         limit.rlim_cur = rlim_t(wanted)
-        // It cannot fail up to the hard limit; if it does, whoever finds no descriptor left says so.
+        // This cannot fail below the hard limit. If it does, the shortage is reported where a descriptor is needed.
         _ = setrlimit(resource, &limit)
     }
 
-    /// The soft limit that is to be set, or nothing if the present one will do.
+    /// Returns the soft limit to set, or `nil` if the current one is enough.
     package static func wanted(forNodes nodes: Int, soft: UInt64, hard: UInt64) throws(Shortage) -> UInt64? {
         let count = UInt64(max(nodes, 0))
         let needed = self.base + count + min(count, self.probes)

@@ -6,9 +6,9 @@ import Probes
 import RunPlan
 import RunVocabulary
 
-/// Names, asked of name servers.
+/// DNS probes.
 ///
-/// What the host's own files say (`/etc/hosts`) is not asked, and no search domain is appended: the name is whole.
+/// They query name servers directly, without `/etc/hosts` or search domains.
 extension LiveProbeRunner {
     func askDNS(_ asked: ProbeCall<String>, _ timeout: Milliseconds) async -> [String: Fact] {
         let question: DNSQuery
@@ -34,7 +34,9 @@ extension LiveProbeRunner {
         return await self.ask(question, named: asked, of: servers, timeout)
     }
 
-    /// The first server that knows is believed; each of those that are left gets its share of the time that is left.
+    /// Queries the servers in turn and uses the first definite answer.
+    ///
+    /// Each gets an equal share of the remaining time.
     private func ask(
         _ question: DNSQuery,
         named asked: ProbeCall<String>,
@@ -99,9 +101,9 @@ extension ProbeCall<String> {
     fileprivate var name: String { self[required: "name"] }
 }
 
-/// The servers that a system asks: `nameserver` in `/etc/resolv.conf`.
+/// Reads the `nameserver` entries of `/etc/resolv.conf`.
 enum ResolverFile {
-    /// As many as the system's own resolver asks.
+    /// The same limit as the system's resolver.
     private static let serverLimit = 3
     private static let byteLimit = 65_536
 
@@ -116,7 +118,7 @@ enum ResolverFile {
         return Array(servers.prefix(self.serverLimit))
     }
 
-    /// Nothing of a file that cannot be read.
+    /// Returns an empty text if the file cannot be read.
     static func read(_ path: String) -> String {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)
         guard descriptor >= 0 else { return "" }

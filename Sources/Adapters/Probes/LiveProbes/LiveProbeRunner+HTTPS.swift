@@ -9,12 +9,16 @@ import SecretSources
 
 /// HTTP probes through libcurl, for TLS, credentials and proxies.
 extension LiveProbeRunner {
-    /// As over plain HTTP: the first of the body, no redirect followed.
+    /// The body limit, as for plain HTTP.
+    ///
+    /// Redirects are not followed either.
     private static let httpsBodyLimit = 64 * 1024
     /// The statuses with which a proxy reports its own failure to forward a plain HTTP request.
     private static let proxyStatuses: Set<Int> = [407, 502, 503, 504]
 
-    /// The server's certificate must be vouched for: who it is not, tells nothing.
+    /// Sends an HTTPS probe.
+    ///
+    /// The certificate must be trusted, because an unverified server's answer proves nothing.
     func askHTTPS(_ url: String, in inventory: Inventory, _ timeout: Milliseconds) async -> [String: Fact] {
         var request = HTTPRequest(url: url, responseLimit: Self.httpsBodyLimit)
         request.truncatesResponse = true

@@ -32,13 +32,13 @@ extension LiveProbeRunner {
         return facts
     }
 
-    /// How many partitions would refuse writes if the broker went; nothing when that cannot be told.
+    /// Returns the number of partitions that would refuse writes without the broker, or `nil` if that is unknown.
     package func partitionsKept(by node: Node, in inventory: Inventory) async -> Int? {
         let probe = try? self.probe(of: node, asking: [.replication], in: inventory, self.observationTimeout)
         return await probe?.partitionsKept(using: self.prober)
     }
 
-    /// Nothing for a node without a port `broker`.
+    /// Returns `nil` for a node without a `broker` port.
     private func probe(
         of node: Node,
         asking questions: [RunPlan.KafkaProbeSpec],
@@ -116,7 +116,9 @@ extension LiveProbeRunner {
 }
 
 extension KafkaReport {
-    /// The report in the field names of the language; what is not known is left out.
+    /// The report as facts with the language's field names.
+    ///
+    /// Unknown values are omitted.
     var facts: [String: Fact] {
         var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
         facts["answered"] = self.answered.map { .bool($0) }

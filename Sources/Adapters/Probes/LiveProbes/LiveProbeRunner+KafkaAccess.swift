@@ -8,7 +8,7 @@ import RunPlan
 import RunVocabulary
 import SecretSources
 
-/// How the configuration has brokers asked.
+/// Converts the configured Kafka access settings.
 extension LiveProbeRunner {
     func kafkaAccess(_ access: RunPlan.KafkaAccess?) throws(SecretReading.Problem) -> ProbeKafka.KafkaAccess {
         var found = ProbeKafka.KafkaAccess()
@@ -33,7 +33,7 @@ extension LiveProbeRunner {
     }
 }
 
-/// Kafka's bytes over TLS.
+/// A Kafka byte stream over TLS.
 private struct EncryptedStream: KafkaStream {
     let connection: TLSConnection
     let peer: String
@@ -79,7 +79,7 @@ private struct EncryptedStream: KafkaStream {
 }
 
 extension TransferError {
-    /// The same in the words of a bare socket.
+    /// Converts the error to the equivalent socket outcome.
     fileprivate func outcome(in phase: SocketReply.Phase) -> SocketReply.Outcome {
         switch self.code {
         case .refused: .refused

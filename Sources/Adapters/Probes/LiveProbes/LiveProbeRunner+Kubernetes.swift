@@ -6,9 +6,11 @@ import RunPlan
 import RunVocabulary
 import SecretSources
 
-/// Pods, as the API of Kubernetes tells of them.
+/// Kubernetes pod probes.
 extension LiveProbeRunner {
-    /// A pod is told in some ten thousand bytes.
+    /// The body limit.
+    ///
+    /// One pod takes about ten thousand bytes.
     private static let podsBodyLimit = 16 << 20
 
     func askKubernetes(
@@ -41,7 +43,7 @@ extension LiveProbeRunner {
         request.trustedAuthorities = access.authorities
         if let source = access.token {
             do throws(SecretReading.Problem) {
-                // In a pod the file of a service account may be read by all who are in there.
+                // Inside a pod, the service account's token file is readable by all users.
                 let token = try SecretReading.read(source, evenIfExposed: true).reveal()
                 used.append(Secret(token))
                 request.headers.append(HTTPHeader("Authorization", "Bearer \(token)"))
@@ -92,9 +94,9 @@ extension LiveProbeRunner {
     }
 }
 
-/// What `/api/v1/namespaces/NAME/pods` answers.
+/// The response of `/api/v1/namespaces/NAME/pods`.
 struct KubernetesAnswer {
-    /// Names that are kept of pods which are not ready.
+    /// The maximum number of unready pods to name.
     private static let nameLimit = 100
 
     let facts: [String: Fact]
@@ -115,7 +117,9 @@ struct KubernetesAnswer {
         }
     }
 
-    /// That there is no such pod is an answer; all other refusals say nothing of it.
+    /// Converts an error response.
+    ///
+    /// A missing pod is a definite answer, but any other error leaves the facts unknown.
     private static func refusal(_ asked: ProbeCall<String>, _ status: Int, _ json: JSON) -> [String: Fact] {
         let details = json["details"]
         if status == 404, json["reason"]?.stringValue == "NotFound", let name = asked.pod,
@@ -142,7 +146,7 @@ struct KubernetesAnswer {
         guard pods.count == items.count, pods.allSatisfy({ $0.namespace == asked.namespace }) else {
             return ["problem": .string("the list contains an item that is not a pod of '\(asked.namespace)'")]
         }
-        // Jobs that are done, and pods that were driven out, stay in the list.
+        // Finished jobs and evicted pods stay in the list.
         return self.sum(pods.filter { !$0.hasEnded })
     }
 
@@ -156,7 +160,7 @@ struct KubernetesAnswer {
             "restarts": .int(pods.reduce(0) { $0 + $1.restarts }),
         ]
         guard let first = pods.first else {
-            // A slip in the labels looks the same.
+            // A typo in the labels would look the same.
             facts["problem"] = .string("no pod has these labels")
             return facts
         }
@@ -168,17 +172,17 @@ struct KubernetesAnswer {
     }
 }
 
-/// What matters of a pod.
+/// The relevant fields of a pod.
 private struct Pod {
     let name: String
     let namespace: String
     let phase: String
     let isReady: Bool
-    /// Why it is not ready, in a word of Kubernetes: `CrashLoopBackOff`.
+    /// The Kubernetes reason that it is not ready, such as `CrashLoopBackOff`.
     let reason: String
     let restarts: Int64
 
-    /// Nothing if it has another form.
+    /// Fails if the JSON is not a pod.
     init?(_ json: JSON) {
         guard let metadata = json["metadata"], let name = metadata["name"]?.stringValue,
             let namespace = metadata["namespace"]?.stringValue, let status = json["status"],
@@ -200,7 +204,7 @@ private struct Pod {
         reasons += initContainers.compactMap(Self.initFailure) + waiting
         reasons.append(condition?["reason"]?.stringValue ?? phase)
         self.reason = self.isReady ? "" : MetricText.cut(reasons[0])
-        // A number that is none of a count would add up to nonsense.
+        // Clamp each count, so that an invalid one cannot corrupt the sum.
         self.restarts = (initContainers + containers).reduce(0) { sum, container in
             sum + min(max(0, container["restartCount"]?.intValue ?? 0), Int64(Int32.max))
         }

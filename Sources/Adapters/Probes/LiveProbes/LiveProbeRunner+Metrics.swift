@@ -5,7 +5,7 @@ import CurlTransfer
 import RunPlan
 import RunVocabulary
 
-/// Numbers of Prometheus, and of Java through Jolokia: both answer over HTTP in JSON.
+/// Prometheus and Jolokia (JMX) probes, which both return JSON over HTTP.
 extension LiveProbeRunner {
     func askPrometheus(
         _ asked: ProbeCall<String>,
@@ -72,7 +72,7 @@ extension LiveProbeRunner {
     /// The problem with a URL that ``base(of:)`` refuses; the URL is left out, because it may hold a password.
     static let invalidBase = Fact.string("the URL must start with http:// or https://, and must not contain '?' or '#'")
 
-    /// Without the slash at its end.
+    /// Returns the base URL without a trailing slash.
     static func base(of url: String) -> String? {
         guard url.hasPrefix("http://") || url.hasPrefix("https://"), !url.contains("?"), !url.contains("#") else {
             return nil
@@ -82,7 +82,7 @@ extension LiveProbeRunner {
         return String(base)
     }
 
-    /// As RFC 3986 wants it in a query: everything but letters, digits and four signs as %XX.
+    /// Percent-encodes all but the unreserved characters of RFC 3986.
     static func escaped(_ text: String) -> String {
         let digits = Array("0123456789ABCDEF".utf8)
         var bytes: [UInt8] = []
@@ -99,9 +99,9 @@ extension LiveProbeRunner {
     }
 }
 
-/// What `/api/v1/query` answers.
+/// The response of `/api/v1/query`.
 enum PrometheusAnswer {
-    /// Most series that are kept of one query.
+    /// The maximum number of series kept from one query.
     static let seriesLimit = 1_000
 
     static func facts(_ status: Int, _ json: JSON) -> [String: Fact] {
@@ -168,7 +168,7 @@ enum PrometheusAnswer {
         return Fact.Sample(labels: Dictionary(texts, uniquingKeysWith: { $1 }), value: value)
     }
 
-    /// The number of a pair such as `[1435781451.781, "1.5"]`, whose first half is the moment of the query.
+    /// Returns the value of a timestamp-value pair such as `[1435781451.781, "1.5"]`.
     private static func number(_ pair: JSON) -> Double? {
         guard pair.arrayValue?.count == 2, let text = pair[1]?.stringValue else {
             return nil
@@ -182,7 +182,7 @@ enum PrometheusAnswer {
     }
 }
 
-/// What Jolokia answers to `read`.
+/// Jolokia's response to `read`.
 enum JolokiaAnswer {
     static func facts(_ status: Int, _ json: JSON) -> [String: Fact] {
         guard let own = json["status"]?.intValue else {
@@ -200,7 +200,7 @@ enum JolokiaAnswer {
         case .bool(let bool): facts["text"] = .string("\(bool)")
         case .string(let text):
             facts["text"] = .string(MetricText.cut(text))
-            // What JSON has no number for is written as a text.
+            // Numbers that JSON cannot represent are sent as strings.
             if text == "NaN" { facts["value"] = .double(.nan) }
         case .null: facts["problem"] = .string("the attribute has no value (null)")
         case .object(let members):
@@ -213,7 +213,7 @@ enum JolokiaAnswer {
 }
 
 enum MetricText {
-    /// Most characters of what a server says.
+    /// The maximum length of a server's message.
     private static let lengthLimit = 500
 
     static func cut(_ text: String) -> String {

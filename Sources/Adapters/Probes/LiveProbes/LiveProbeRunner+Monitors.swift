@@ -6,7 +6,7 @@ package import RunPlan
 import RunPorts
 package import RunVocabulary
 
-/// Looks at nodes by their monitors, which are probes with a rule of what counts as healthy.
+/// Probes nodes with their monitors, each of which is a probe and a health rule.
 extension LiveProbeRunner {
     package func observe(_ nodes: [NodeName], in inventory: Inventory) async -> [ProbeReport] {
         await self.each(nodes) { target in

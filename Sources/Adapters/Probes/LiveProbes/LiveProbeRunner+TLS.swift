@@ -6,7 +6,7 @@ import RunPlan
 import RunVocabulary
 import SystemIO
 
-/// Handshakes, and what certificates say.
+/// TLS handshake and certificate probes.
 extension LiveProbeRunner {
     func askTLS(
         _ asked: ProbeCall<String>,
@@ -60,7 +60,7 @@ extension LiveProbeRunner {
 
     static func facts(_ outcome: TLSHandshake.Outcome, now: Instant) -> [String: Fact] {
         switch outcome {
-        // Whoever sends an alert speaks TLS, and lives; why it sent one is for a person to read.
+        // A server that sends an alert speaks TLS and is alive. The alert is reported for the operator.
         case .alerted(let text):
             return ["answered": .bool(true), "problem": .string("the server ended the handshake: \(text)")]
         case .noTLS(let text): return ["answered": .bool(false), "problem": .string("not TLS: \(text)")]
@@ -80,7 +80,7 @@ extension LiveProbeRunner {
         }
     }
 
-    /// Rounded down, so that a certificate which is over by an hour has -1 days left.
+    /// Converts to days, rounding down, so that a certificate that expired an hour ago has -1 days left.
     private static func wholeDays(_ milliseconds: Int64) -> Int64 {
         let day: Int64 = 86_400_000
         let (days, rest) = milliseconds.quotientAndRemainder(dividingBy: day)

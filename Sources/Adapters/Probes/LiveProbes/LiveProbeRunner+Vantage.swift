@@ -7,18 +7,18 @@ import RunPlan
 import RunVocabulary
 import SSHClient
 
-/// A second look from elsewhere, where a node is silent: its death is told from our own cut.
+/// Probes a silent node from other nodes, to distinguish its failure from our own network problem.
 extension LiveProbeRunner {
-    /// What another node finds at the port of one that is silent for us.
+    /// The state of a silent node's port as another node sees it.
     private enum Sight: String {
         case open
         case refused
         case silent
     }
 
-    /// Connects with what the host has, and says how that went in one word.
+    /// A script that connects with the host's available tools, and prints the result as one word.
     ///
-    /// bash does it by itself; nc is asked where there is no bash. A host that has no way anywhere has nothing to say of others.
+    /// It uses bash, or else nc. A host without any route reports nothing about other nodes.
     private static let script = """
         LC_ALL=C; export LC_ALL
         if command -v bash >/dev/null 2>&1; then
@@ -34,7 +34,7 @@ extension LiveProbeRunner {
         esac
         """
 
-    /// The facts with what others see, if the node was silent and there is somebody to ask.
+    /// Adds the vantage nodes' results to the facts, if the node was silent and there are any.
     func seenByOthers(
         _ facts: [String: Fact],
         of node: Node,
@@ -52,7 +52,7 @@ extension LiveProbeRunner {
         let own = await self.prober.exchange(
             SocketExchange(address: node.host, port: port, until: .connected, timeout: timeout.duration)
         )
-        // Who takes connections is there, and hangs or is slow: nobody else could say more.
+        // A node that accepts connections is up but hung or slow, and other nodes could add nothing.
         guard own.outcome != .completed else {
             facts["problem"] = .string("\(problem); it accepts connections but does not respond")
             return facts
@@ -90,7 +90,7 @@ extension LiveProbeRunner {
         return await withTaskGroup(of: (NodeName, Sight?).self) { group in
             for other in others.compactMap({ inventory[$0] }) {
                 group.addTask {
-                    // As long again for the way there.
+                    // Allow the same time again for reaching the vantage node.
                     let facts = await self.ask(.ssh(words), of: other, in: inventory, timeout + .seconds(seconds))
                     guard facts["exit_status"] == .int(0), case .string(let word) = facts["stdout"] else {
                         return (other.name, nil)
@@ -108,7 +108,7 @@ extension LiveProbeRunner {
 }
 
 extension ProbeRequest.Question {
-    /// The port of the node itself that it asks.
+    /// Returns the node's own port that the probe connects to.
     fileprivate func port(of node: Node) -> UInt16? {
         let name: String? =
             switch self {

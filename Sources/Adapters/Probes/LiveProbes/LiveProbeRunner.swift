@@ -12,30 +12,34 @@ import RunPorts
 package import RunVocabulary
 package import SSHClient
 
-/// Looks at nodes over sockets, and at their disks over SSH.
+/// Probes nodes over sockets, and their disks over SSH.
 ///
-/// A refused connection is a definite answer; a time-out leaves the fact out of the report, with the problem named, and expressions then see it
-/// as unknown.
+/// A refused connection is a definite answer. After a timeout the fact is omitted and the problem is named, so
+/// expressions see it as unknown.
 package struct LiveProbeRunner: ProbeRunner {
-    /// How many targets are looked at at once.
+    /// The maximum number of targets probed concurrently.
     private static let width = Inventory.lookWidth
-    /// Of brokers fewer: what one of them tells of a large cluster is long.
+    /// The lower limit for brokers, whose responses about a large cluster are long.
     private static let brokerWidth = 32
     let prober: SocketProber
     let ssh: SSHProbeRunner
     let kafkaKeys = KafkaKeys()
     let requests: RequestLedger
-    /// For `https`; without it nobody is asked over TLS.
+    /// The libcurl client.
+    ///
+    /// Without it, TLS and `https` probes are unavailable.
     let transfer: CurlTransfer?
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     let trustedAuthorities: String?
-    /// Where the system's name servers stand.
+    /// The path of the file that lists the system's name servers.
     let resolverFile: String
     let observationTimeout: Milliseconds
     /// The values behind the references in monitors, endpoints and probe steps.
     package var secrets: ConfiguredSecrets
 
-    /// Makes a runner to which a node is unknown that takes longer than the time-out to tell its facts.
+    /// Creates a runner.
+    ///
+    /// A node that does not answer within the timeout is unknown.
     package init(
         prober: SocketProber,
         client: SSHClient,
@@ -104,7 +108,7 @@ package struct LiveProbeRunner: ProbeRunner {
         }
     }
 
-    // MARK: Questions
+    // MARK: Probes
 
     func ask(
         _ question: ProbeRequest.Question,
@@ -160,7 +164,7 @@ package struct LiveProbeRunner: ProbeRunner {
         if let url {
             guard let parts = WebURL(url), !parts.isEncrypted, !parts.hasUserInfo, inventory.endpoint(for: url) == nil
             else {
-                // The address is not repeated: there may be a password in it.
+                // Do not quote the URL, because it may contain a password.
                 return url.hasPrefix("https://") || url.hasPrefix("http://")
                     ? await self.askHTTPS(url, in: inventory, timeout)
                     : ["problem": .string("the URL must begin with 'http://' or 'https://'")]
@@ -226,13 +230,15 @@ package struct LiveProbeRunner: ProbeRunner {
 }
 
 extension ZooKeeperReport {
-    /// The report in the field names of the language; what is not known is left out.
+    /// The report as facts with the language's field names.
+    ///
+    /// Unknown values are omitted.
     var facts: [String: Fact] {
         var facts: [String: Fact] = ["problem": .string(self.problem ?? "")]
         facts["answered"] = self.answered.map { .bool($0) }
         facts["serving"] = self.serving.map { .bool($0) }
         facts["mode"] = self.mode.map { .string($0.name) } ?? (self.serving == false ? .string("") : nil)
-        // There may be transactions behind the end of what could be read: as a rank that number would be a guess.
+        // Later transactions may follow the readable part, so ranking by this zxid would be a guess.
         facts["zxid"] =
             self.isZxidLowerBound
             ? .unknown("the end of the newest log could not be read") : self.zxid.map { .int($0.rawValue) }

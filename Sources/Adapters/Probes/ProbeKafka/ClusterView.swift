@@ -1,15 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The cluster as one broker tells it.
+/// One broker's view of the cluster.
 ///
-/// A broker that is cut off from its controller goes on telling what it knew last. So two such views are compared before either is
-/// believed.
+/// A broker that is cut off from its controller keeps reporting stale metadata, so two views are compared before either
+/// is trusted.
 struct ClusterView: Hashable, Sendable {
     var brokers: [KafkaBroker]
     var clusterID: String?
     var controller: Int32
-    /// Empty unless they were asked for.
+    /// The topics, if they were requested.
     var topics: [MetadataRequest.Topic]
 
     init(_ reply: MetadataRequest.Reply) {
@@ -47,7 +47,7 @@ struct ClusterView: Hashable, Sendable {
         return found
     }
 
-    /// What two brokers do not tell alike about brokers and controller, in words; nothing if they agree.
+    /// Describes how two views differ in their brokers and controller, or returns `nil` if they agree.
     func difference(from other: ClusterView, comparesControllers: Bool) -> String? {
         if let own = self.clusterID, let their = other.clusterID, own != their {
             return "it belongs to cluster '\(their)', but this broker belongs to '\(own)'"
@@ -61,7 +61,7 @@ struct ClusterView: Hashable, Sendable {
         return nil
     }
 
-    /// What two brokers do not tell alike about partitions.
+    /// Describes how two views differ in their partitions, or returns `nil` if they agree.
     func replicationDifference(from other: ClusterView) -> String? {
         let own = (self.partitions(where: \.isUnderReplicated), self.partitions(where: \.isOffline))
         let their = (other.partitions(where: \.isUnderReplicated), other.partitions(where: \.isOffline))
@@ -78,9 +78,11 @@ struct ClusterView: Hashable, Sendable {
 
 extension MetadataRequest.Partition {
     var isUnderReplicated: Bool { self.inSync < self.replicas }
-    /// A replica that is missing, error 9, is no partition that is missing.
+    /// Whether the partition has no leader.
+    ///
+    /// Error 9 (a missing replica) does not make it offline.
     var isOffline: Bool { self.error == .leaderNotAvailable || (self.leader < 0 && self.error == .none) }
 
-    /// Replicas that are being added are not missed yet.
+    /// Whether replicas are out of sync, not counting those that are being added.
     func isUnderReplicated(adding: Int32) -> Bool { self.inSync < self.replicas &- adding }
 }

@@ -4,9 +4,11 @@
 package import Probes
 package import RunVocabulary
 
-/// Bytes to and from a broker, where a bare socket would not do.
+/// A byte stream to a broker, for connections that need more than a plain socket.
 package protocol KafkaStream: Sendable {
-    /// Sends a request and reads exactly so many bytes of its answer; one at a time.
+    /// Sends a request and reads an exact number of response bytes.
+    ///
+    /// Calls must not overlap.
     func exchange(
         _ bytes: [UInt8],
         receiving count: Int,
@@ -14,14 +16,14 @@ package protocol KafkaStream: Sendable {
     ) async throws(SocketFailure) -> [UInt8]
 }
 
-/// What brokers want of who asks them.
+/// The encryption and authentication that a listener requires.
 package struct KafkaAccess: Sendable {
     /// Opens an encrypted connection.
     package typealias Dial = @Sendable (KafkaEndpoint, Duration) async throws(KafkaProblem) -> any KafkaStream
 
-    /// Nothing for listeners without TLS.
+    /// `nil` for listeners without TLS.
     package var dial: Dial?
-    /// Nothing for listeners without SASL.
+    /// `nil` for listeners without SASL.
     package var login: KafkaLogin?
 
     package init(dial: Dial? = nil, login: KafkaLogin? = nil) {
@@ -30,7 +32,7 @@ package struct KafkaAccess: Sendable {
     }
 }
 
-/// Who asks, and how that is proved.
+/// A SASL mechanism and its credentials.
 package struct KafkaLogin: Sendable {
     package enum Mechanism: String, CaseIterable, Hashable, Sendable {
         case plain = "PLAIN"
@@ -41,7 +43,7 @@ package struct KafkaLogin: Sendable {
     package var mechanism: Mechanism
     package var user: String
     package var password: Secret<String>
-    /// What was worked out for earlier connections.
+    /// The keys derived for earlier connections.
     let keys: KafkaKeys
 
     package init(_ mechanism: Mechanism, user: String, password: Secret<String>, keys: KafkaKeys = KafkaKeys()) {

@@ -3,28 +3,28 @@
 
 package import Probes
 
-/// Why a broker did not tell what it was asked.
+/// The reason that a request to a broker failed.
 package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Reason: Hashable, Sendable {
-        /// The socket did not carry it; see ``SocketReply/Outcome``.
+        /// The connection failed; see ``SocketReply/Outcome``.
         case connection(SocketReply.Outcome)
         /// The broker took the request and closed the connection.
         case hungUp
         /// The port speaks another protocol, which the text names.
         case notKafka(String)
-        /// The answer is not what was asked for, or too long.
+        /// The response is unexpected or too long.
         case malformed(String)
         /// The broker answered with an error.
         case refused(KafkaErrorCode)
         /// The two sides have no version of the request in common.
         case noCommonVersion
-        /// Its identity is not the one that was expected.
+        /// The broker or cluster id is not the expected one.
         case stranger(String)
-        /// No encrypted connection, or not with whom it should be.
+        /// TLS failed, or the certificate is for another host.
         case encryption(String)
-        /// It does not let us in, or is not to be trusted with a password.
+        /// Authentication failed, or the password cannot safely be sent to this broker.
         case login(String)
-        /// There is more than is taken in one look.
+        /// The result exceeds the limit for one probe.
         case tooMuch(String)
         /// The user may not describe all resources of this kind, and Kafka hides the others.
         case forbidden(String)
@@ -36,7 +36,7 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
 
     package var reason: Reason
     package var peer: String
-    /// What was being asked.
+    /// The operation that failed.
     package var action: String
 
     package init(reason: Reason, peer: String, action: String) {
@@ -67,14 +67,14 @@ package struct KafkaProblem: Error, Hashable, Sendable, CustomStringConvertible 
     }
 }
 
-/// One connection to a broker, with the versions agreed upon.
+/// One connection to a broker, with negotiated API versions.
 ///
-/// One request at a time, which the type enforces by being not copyable. Everything is due by one moment. After an answer
-/// that cannot be read the connection is of no use any more and says so.
+/// The type is noncopyable, which enforces one request at a time. All requests share one deadline. After an unreadable
+/// response, further requests fail.
 struct KafkaConnection: ~Copyable {
     private static let client = "selfheal"
 
-    /// Nothing where there is a stream.
+    /// `nil` if `stream` is used.
     private var socket: SocketConnection?
     private let stream: (any KafkaStream)?
     private var lastCorrelation: Int32 = 0
@@ -82,7 +82,7 @@ struct KafkaConnection: ~Copyable {
     var deadline: ContinuousClock.Instant
     let peer: String
 
-    /// Connects, agrees on versions, and logs in if that is wanted.
+    /// Connects, negotiates versions, and authenticates if required.
     static func open(
         _ endpoint: KafkaEndpoint,
         by deadline: ContinuousClock.Instant,
@@ -103,7 +103,7 @@ struct KafkaConnection: ~Copyable {
         do throws(KafkaProblem) {
             return try await self.greet(endpoint, startingAt: 3, by: deadline, using: prober, with: access)
         } catch {
-            // Some hang up on a version they do not know, instead of naming those they do. Version 0 is known to all.
+            // Some brokers disconnect on an unknown version instead of listing theirs. All brokers support version 0.
             guard error.reason == .hungUp else { throw error }
             return try await self.greet(endpoint, startingAt: 0, by: deadline, using: prober, with: access)
         }
@@ -170,7 +170,7 @@ struct KafkaConnection: ~Copyable {
         self.versions.version(of: api)
     }
 
-    /// Whether the cluster's controllers are a quorum of their own, and not brokers elected through ZooKeeper.
+    /// Whether the cluster runs in KRaft mode.
     var hasControllerQuorum: Bool { self.offers(.describeQuorum) }
 
     mutating func ask<Request: KafkaRequest>(_ request: Request) async throws(KafkaProblem) -> Request.Reply {
@@ -229,7 +229,7 @@ struct KafkaConnection: ~Copyable {
         }
     }
 
-    /// What a server of another kind says first.
+    /// Recognizes another protocol from the first bytes of a response.
     private static func otherProtocol(_ head: [UInt8]) -> String? {
         switch (head[0], head[1]) {
         case (0x15, 3), (0x16, 3): "TLS"

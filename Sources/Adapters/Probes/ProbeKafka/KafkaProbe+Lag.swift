@@ -3,14 +3,14 @@
 
 import Probes
 
-/// How far behind consumer groups are.
+/// Measures consumer group lag.
 extension KafkaProbe {
     private static let groupLimit = 1_000
     private static let partitionLimit = 50_000
-    /// Leaders that are asked at a time.
+    /// The number of leaders that are queried concurrently.
     private static let width = 16
 
-    /// What groups have committed on partitions of one leader.
+    /// The groups' committed offsets on one leader's partitions.
     private typealias Commits = [TopicPartition: [(group: String, offset: Int64)]]
 
     /// Returns a report that has only the lag fields and their problems.
@@ -73,7 +73,7 @@ extension KafkaProbe {
         report.lagGroup = worst.group
     }
 
-    // MARK: What the groups have read
+    // MARK: Committed offsets
 
     private func commits(over connection: inout KafkaConnection) async throws(KafkaProblem) -> Commits {
         let listed = try await connection.ask(ListGroupsRequest())
@@ -105,7 +105,7 @@ extension KafkaProbe {
         return commits
     }
 
-    /// The commits by the broker that leads the partition.
+    /// Groups the commits by partition leader.
     private func shares(
         of commits: Commits,
         over connection: inout KafkaConnection
@@ -185,12 +185,14 @@ struct LeaderLag: Sendable {
         var group: String
     }
 
-    /// Questions to one leader until every moment is found; halving a hundred years to a millisecond takes 42.
+    /// The maximum number of queries to one leader.
+    ///
+    /// Bisecting a hundred years down to a millisecond takes 42.
     private static let rounds = 100
 
     private(set) var messages: Int64 = 0
     private(set) var worst = Worst(age: 0, group: "")
-    /// Why the ages are not known, though the numbers are.
+    /// The reason that the ages are unknown although the message counts are known.
     private(set) var timeProblem: KafkaProblem?
     private var searches: [TopicPartition: (search: LagSearch, group: String)] = [:]
 
@@ -203,10 +205,10 @@ struct LeaderLag: Sendable {
         let earliest = try await Self.offsets(commits.mapValues { _ in ListOffsetsRequest.earliest }, over: &connection)
         for (partition, committed) in commits {
             guard let end = latest[partition]?.offset, let start = earliest[partition]?.offset else { continue }
-            // The group that has read least is as old as any on this partition.
+            // The group with the lowest offset has the oldest unread record on this partition.
             var last: (group: String, offset: Int64)?
             for commit in committed {
-                // What was deleted before it was read cannot lag any more; a group ahead of the log's end is none behind it.
+                // Deleted records no longer count as lag, and a group beyond the end of the log has none.
                 let offset = max(commit.offset, start)
                 guard offset < end else { continue }
                 self.messages &+= end &- offset
@@ -230,7 +232,7 @@ struct LeaderLag: Sendable {
             guard !questions.isEmpty else { break }
             let answers = try await Self.offsets(questions, over: &connection)
             for (partition, answer) in answers {
-                // No record is so young: Kafka then leaves out both numbers, others the time alone.
+                // If no record is that recent, Kafka omits both numbers, and other implementations omit only the time.
                 let isNone = answer.offset < 0 || answer.timestamp < 0
                 self.searches[partition]?.search.take(isNone ? nil : (answer.offset, answer.timestamp))
             }
@@ -243,10 +245,10 @@ struct LeaderLag: Sendable {
         }
     }
 
-    /// The greatest age that something unread may have, where it cannot be told.
+    /// The upper bound on the lag of the partitions whose age is ambiguous.
     private(set) var mostUnclear: Int64 = 0
 
-    /// Takes what is found, and drops what cannot be older than that.
+    /// Records the finished searches, and drops those that cannot exceed the worst lag so far.
     private mutating func settle() {
         for (partition, (search, group)) in self.searches {
             switch search.result {

@@ -3,13 +3,14 @@
 
 package import Probes
 
-/// What a broker's going would cost.
+/// Measures the effect of stopping a broker.
 extension KafkaProbe {
-    /// How many partitions would refuse writes that want all replicas if this broker went, and take them now.
+    /// Counts the partitions that accept `acks=all` writes now, but would refuse them without this broker.
     ///
-    /// Topics that have no more replicas than a write wants are left out: they have no margin, whoever goes.
+    /// Topics with no more replicas than `min.insync.replicas` are excluded, because they tolerate the loss of no
+    /// broker.
     ///
-    /// - Returns: nothing when it cannot be told, as in a cluster without a controller.
+    /// - Returns: The count, or `nil` if it is unknown, as in a cluster without a controller.
     package func partitionsKept(using prober: SocketProber) async -> Int? {
         let report = await self.ask([.metadata, .replication], using: prober)
         guard report.serving != false, report.atMinISR != 0 else {

@@ -58,7 +58,9 @@ private struct ControllerView: Sendable {
 /// Controllers answer at once in every state. A broker forwards the question to the leader and holds it for a minute if there is none,
 /// so brokers are asked only if the controllers cannot be.
 extension KafkaProbe {
-    /// Controllers that are asked; a quorum has three or five.
+    /// The maximum number of controllers to query.
+    ///
+    /// A quorum has three or five.
     private static let controllerLimit = 16
 
     /// Asks a controller on its own listener.

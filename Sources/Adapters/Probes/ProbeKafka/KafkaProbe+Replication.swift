@@ -5,9 +5,9 @@ import Probes
 
 /// The state of the partitions.
 extension KafkaProbe {
-    /// Topics asked about in one request.
+    /// The number of topics per request.
     private static let chunk = 500
-    /// Topics whose settings are asked for at all.
+    /// The maximum number of topics whose settings are requested.
     private static let settingLimit = 20_000
     private static let minISR = "min.insync.replicas"
     /// The name of a topic and a group that do not exist.

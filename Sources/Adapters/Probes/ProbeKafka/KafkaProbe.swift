@@ -3,7 +3,7 @@
 
 package import Probes
 
-/// Where a broker listens.
+/// A broker's address and port.
 package struct KafkaEndpoint: Hashable, Sendable {
     package var address: String
     package var port: UInt16
@@ -18,34 +18,34 @@ package struct KafkaEndpoint: Hashable, Sendable {
     }
 }
 
-/// What can be asked about one broker.
+/// A check that the probe can run on one broker.
 package enum KafkaProbeSpec: String, CaseIterable, Hashable, Sendable {
-    /// Who is alive and who is the controller.
+    /// The live brokers and the controller.
     case metadata
-    /// How partitions are.
+    /// The replication state of the partitions.
     case replication
-    /// How far behind the consumer groups are that this broker coordinates.
+    /// The lag of the consumer groups that this broker coordinates.
     case lag
-    /// How the quorum of controllers is.
+    /// The state of the KRaft quorum.
     case quorum
     /// How many partitions need all of their replicas for a write.
     case minISR = "min_isr"
 }
 
-/// Asks one broker, and others where its word alone would not do.
+/// Probes one broker, and cross-checks its answers with other brokers where needed.
 package struct KafkaProbe: Sendable {
     package var endpoint: KafkaEndpoint
-    /// Its `broker.id` or `node.id`, if the configuration tells.
+    /// The configured `broker.id` or `node.id`, if any.
     package var brokerID: Int32?
-    /// The cluster it should belong to, if the configuration tells.
+    /// The configured cluster id, if any.
     package var clusterID: String?
-    /// For everything together.
+    /// The total timeout.
     package var timeout: Duration
-    /// The time of day in milliseconds since 1970, which the times of records are compared with.
+    /// The current time in Unix milliseconds, for comparison with record timestamps.
     package var now: Int64
-    /// Where another broker is reached, `nil` if nowhere.
+    /// Returns the endpoint of another broker, or `nil` if it cannot be reached.
     package var locate: @Sendable (KafkaBroker) -> KafkaEndpoint?
-    /// For the node itself, and for other brokers.
+    /// The access settings for this node and for other brokers.
     package var access = KafkaAccess()
     package var controllers = KafkaControllers()
     /// Whether `serving` is about the node's vote among the controllers, even if a broker's listener is asked.
@@ -103,7 +103,7 @@ package struct KafkaProbe: Sendable {
         try await KafkaConnection.open(endpoint, by: deadline, using: prober, with: self.access)
     }
 
-    /// The cluster's identity comes first: what a stranger says is of no interest.
+    /// Throws if the broker belongs to another cluster, whose answers would be irrelevant.
     func checkCluster(_ id: String?, of connection: borrowing KafkaConnection) throws(KafkaProblem) {
         guard let expected = self.clusterID, let id, id != expected else { return }
         let text = "it belongs to cluster '\(id)', but the configuration expects '\(expected)'"
@@ -151,11 +151,11 @@ package struct KafkaProbe: Sendable {
         }
     }
 
-    /// Which broker this is, which no answer says by itself.
+    /// Determines the broker's id, which no response states directly.
     ///
-    /// The address tells, if it is what a broker advertises. Behind another address the broker is asked whether it is the one of
-    /// the configuration: its own settings it tells itself alone. That goes over a connection of its own, because some hang up
-    /// on it.
+    /// The address identifies the broker if it is an advertised one. Otherwise the probe requests the settings of the
+    /// configured broker id, which only that broker returns. This uses a separate connection, because some brokers
+    /// disconnect on that request.
     private func identify(
         in view: ClusterView,
         by deadline: ContinuousClock.Instant,
@@ -170,7 +170,7 @@ package struct KafkaProbe: Sendable {
         guard here.isEmpty else { throw self.stranger("it is broker \(here[0].id), not broker \(id)") }
         var answers: [DescribeConfigsRequest.Answer] = []
         do throws(KafkaProblem) {
-            // One that says nothing to this must leave time for the rest.
+            // A broker that does not answer this must leave time for the other requests.
             let left = ContinuousClock.now.duration(to: deadline)
             var connection = try await self.open(
                 self.endpoint,
@@ -181,10 +181,10 @@ package struct KafkaProbe: Sendable {
                 DescribeConfigsRequest(resources: [.broker(id)], keys: ["broker.id", "node.id"])
             )
         } catch {
-            // Not told is not denied: the configuration's word stands.
+            // No answer is not a denial, so keep the configured id.
             return id
         }
-        // Any other error, a missing right in the first place, says nothing about who it is.
+        // Any other error, such as a missing permission, says nothing about the broker's identity.
         guard answers.first?.error != .invalidRequest else { throw self.stranger("it is not broker \(id)") }
         return id
     }

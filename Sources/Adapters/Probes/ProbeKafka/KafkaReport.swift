@@ -1,20 +1,22 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is known about one broker and its cluster after asking.
+/// The result of probing one broker and its cluster.
 ///
-/// `nil` means unknown everywhere. Nothing that was not heard, or that another broker contradicts, turns into a number or into
-/// `false`; a refused connection does.
+/// `nil` always means unknown. A missing answer, or one that another broker contradicts, never becomes a number or
+/// `false`. A refused connection does.
 package struct KafkaReport: Hashable, Sendable {
-    /// Whether it said anything in Kafka's protocol; `false` only if the port refuses connections.
+    /// Whether it responded in Kafka's protocol.
+    ///
+    /// This is `false` only if the port refuses connections.
     package var answered: Bool?
-    /// Whether the cluster counts it among its living brokers.
+    /// Whether the cluster lists it as a live broker.
     package var serving: Bool?
     /// Whether it is the active controller.
     package var controller: Bool?
     package var id: Int32?
     package var clusterID: String?
-    /// How many brokers are alive.
+    /// The number of live brokers.
     package var brokers: Int?
 
     /// Partitions with fewer replicas in sync than they have; those being added do not count.
@@ -23,9 +25,9 @@ package struct KafkaReport: Hashable, Sendable {
     package var offline: Int?
     /// Partitions that stop taking writes when they lose one more replica.
     package var atMinISR: Int?
-    /// Partitions that refuse writes which want all replicas.
+    /// Partitions that refuse `acks=all` writes.
     package var underMinISR: Int?
-    /// Partitions on the move.
+    /// Partitions that are being reassigned.
     package var reassigning: Int?
     /// The broker's own replicas that are in a failed log directory.
     package var offlineReplicas: Int?
@@ -36,20 +38,22 @@ package struct KafkaReport: Hashable, Sendable {
     /// The partitions of ``atMinISR`` that have this broker in sync.
     var partitionsKept: Int?
 
-    /// Of the groups that this broker coordinates: how long ago the oldest record was written that one of them has not read.
+    /// The age of the oldest unread record among the groups that this broker coordinates.
     package var lagSeconds: Int64?
-    /// Of the same groups together, records not read.
+    /// The total number of unread records of those groups.
     package var lagMessages: Int64?
     /// The group of ``lagSeconds``; empty when none lags.
     package var lagGroup: String?
 
-    /// Which controller leads.
+    /// The id of the quorum leader.
     package var quorumLeader: Int32?
     package var quorumSize: Int?
     /// Voters that have followed the leader's log to its end within the last seconds, the leader included.
     package var syncedVoters: Int?
 
-    /// What kept a question from being answered, and contradictions; empty when all is well.
+    /// The failed checks and the contradictions.
+    ///
+    /// Empty if there are none.
     package var problems: [String] = []
 
     /// The problems in one sentence, or `nil`.

@@ -3,15 +3,18 @@
 
 import Probes
 
-/// The word of the broker that is looked at, and of others who must say the same before it counts.
+/// Cross-checks one broker's metadata against other brokers before it is trusted.
 ///
-/// Through ZooKeeper's time the controller knows best, so it is heard; the controller itself needs one other. Where controllers are a quorum
-/// of their own, one other broker has to agree, and their leader must have heard from the broker. A broker that is the only one alive
-/// is believed: it could know of the others' end from the controller alone.
+/// In ZooKeeper mode the controller is authoritative, so it is consulted, and the controller itself needs one other
+/// broker to agree. In KRaft mode one other broker must agree, and the quorum leader must have heard from the broker. A
+/// broker that lists only itself as alive is trusted, because only the controller could have told it that the others
+/// are gone.
 struct MetadataCrossCheck {
-    /// A change that is under way when the views are taken looks like a contradiction once, and hardly twice.
+    /// The number of comparisons.
+    ///
+    /// A change in progress can look like a contradiction once, but rarely twice.
     private static let rounds = 2
-    /// Others that are tried until one answers.
+    /// The number of other brokers to try until one answers.
     private static let candidates = 3
 
     let probe: KafkaProbe
@@ -19,11 +22,11 @@ struct MetadataCrossCheck {
     let deadline: ContinuousClock.Instant
     let prober: SocketProber
     private(set) var view: ClusterView
-    /// Why nothing that the broker says about the cluster can be believed.
+    /// The reason that none of the broker's cluster metadata can be trusted.
     private(set) var doubt: String?
-    /// Why what it says about partitions cannot be believed, though the rest can.
+    /// The reason that its partition metadata cannot be trusted, although the rest can.
     private(set) var replicationDoubt: String?
-    /// Which of the brokers is looked at, if known.
+    /// The id of the probed broker, if known.
     var own: Int32?
     private var hasQuorum = false
 
@@ -57,7 +60,8 @@ struct MetadataCrossCheck {
         }
     }
 
-    /// Brokers that are cut off from the controllers together agree with one another, so the leader has the last word.
+    /// Checks that the quorum leader hears from the broker, because brokers that are cut off together agree with each
+    /// other.
     mutating func checkContact(with quorum: DescribeQuorumRequest.Reply) {
         if self.doubt == nil, let own = self.own, self.view.ids.contains(own), quorum.hasLostContact(with: own) {
             self.doubt = "the broker does not follow the controllers' leader, so its metadata may be out of date"
@@ -68,7 +72,7 @@ struct MetadataCrossCheck {
         MetadataRequest(topics: self.asksTopics ? .all : .none, member: self.own ?? self.probe.brokerID)
     }
 
-    // MARK: Others
+    // MARK: Other brokers
 
     private mutating func hearOthers() async throws(KafkaProblem) {
         if !self.hasQuorum, self.view.controller < 0 {
@@ -106,7 +110,7 @@ struct MetadataCrossCheck {
                 action: "connect"
             )
         }
-        // One that is silent must not use up the time of the next.
+        // An unresponsive broker must not use up the next one's time.
         let left = ContinuousClock.now.duration(to: self.deadline)
         var connection = try await self.probe.open(
             endpoint,

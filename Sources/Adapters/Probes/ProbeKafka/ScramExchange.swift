@@ -4,7 +4,8 @@
 import RunVocabulary
 import Synchronization
 
-/// Proves that we know a password without showing it, and has the broker prove that it knows it, too (RFC 5802, RFC 7677).
+/// A SCRAM exchange, in which client and broker each prove that they know the password without revealing it (RFC 5802,
+/// RFC 7677).
 ///
 /// ```
 ///     n,,n=user,r=OURS ──▶        ──▶ r=OURS+THEIRS,s=salt,i=4096
@@ -15,7 +16,9 @@ struct ScramExchange: Sendable {
         var message: String
     }
 
-    /// With fewer rounds whoever listens could find the password by trying; more would only cost us time.
+    /// The accepted iteration counts.
+    ///
+    /// Fewer would let an eavesdropper brute-force the password, and more would waste our time.
     private static let iterations = 4_096...200_000
 
     private let kind: DigestKind
@@ -23,10 +26,12 @@ struct ScramExchange: Sendable {
     private let password: Secret<String>
     private let nonce: String
     private let keys: KafkaKeys
-    /// What the broker must say in the end.
+    /// The expected server signature.
     private var expected: [UInt8] = []
 
-    /// The nonce must not have been used before, nor be foreseen.
+    /// Starts an exchange.
+    ///
+    /// The nonce must be unique and unpredictable.
     init(_ kind: DigestKind, user: String, password: Secret<String>, nonce: String, keys: KafkaKeys) {
         self.kind = kind
         self.user = user.replacing("=", with: "=3D").replacing(",", with: "=2C")
@@ -39,7 +44,7 @@ struct ScramExchange: Sendable {
 
     var beginning: [UInt8] { Array("n,,\(self.bareBeginning)".utf8) }
 
-    /// The proof, for the salt and the number of rounds that the broker wants.
+    /// Computes the client proof for the broker's salt and iteration count.
     mutating func proof(for challenge: [UInt8]) throws(ParseError) -> [UInt8] {
         let text = String(decoding: challenge, as: UTF8.self)
         let parts = Self.parts(text)
@@ -62,7 +67,7 @@ struct ScramExchange: Sendable {
         return Array("\(end),p=\(Base64.text(proof))".utf8)
     }
 
-    /// Whoever does not know the password either is not the broker that was meant.
+    /// Verifies the server signature, which proves that the broker knows the password.
     func check(_ end: [UInt8]) throws(ParseError) {
         let parts = Self.parts(String(decoding: end, as: UTF8.self))
         guard !self.expected.isEmpty, parts["v"].flatMap({ Base64.bytes($0) }) == self.expected else {
@@ -70,7 +75,9 @@ struct ScramExchange: Sendable {
         }
     }
 
-    /// `r=…,s=…,i=…` by the letter; what stands twice counts the first time.
+    /// Parses attributes such as `r=…,s=…,i=…`.
+    ///
+    /// The first of any duplicates wins.
     private static func parts(_ text: String) -> [String: String] {
         var parts: [String: String] = [:]
         for part in text.split(separator: ",") {
@@ -81,7 +88,9 @@ struct ScramExchange: Sendable {
     }
 }
 
-/// The keys that follow from passwords, which take thousands of digests to work out; a salt stays the same until the password changes.
+/// Caches the keys derived from passwords, which take thousands of hash operations.
+///
+/// A salt stays the same until the password changes.
 package final class KafkaKeys: Sendable {
     struct Pair: Hashable, Sendable {
         var client: [UInt8]
@@ -95,7 +104,7 @@ package final class KafkaKeys: Sendable {
         var iterations: Int
     }
 
-    /// One for each broker that has a salt of its own, and far more than there are.
+    /// The cache size, which allows a separate salt for far more brokers than any cluster has.
     private static let limit = 1_000
 
     private let pairs = Mutex<[Origin: Pair]>([:])

@@ -4,7 +4,7 @@
 /// The checksum ZooKeeper keeps with its log records and snapshots.
 struct Adler32 {
     private static let modulus: UInt32 = 65_521
-    /// So many bytes can be added before the second sum may overflow.
+    /// The number of bytes that can be added before the second sum may overflow.
     private static let run = 5_552
 
     private var low: UInt32 = 1

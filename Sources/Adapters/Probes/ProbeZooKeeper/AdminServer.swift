@@ -4,7 +4,7 @@
 package import Probes
 package import RunVocabulary
 
-/// The commands of ZooKeeper's AdminServer that read.
+/// The read-only commands of ZooKeeper's AdminServer.
 package enum AdminCommand: String, CaseIterable, Hashable, Sendable {
     case zabState = "zabstate"
     case serverStatistics = "server_stats"
@@ -23,9 +23,10 @@ package enum AdminCommand: String, CaseIterable, Hashable, Sendable {
     }
 }
 
-/// What the AdminServer brought back.
+/// The result of an AdminServer command.
 ///
-/// A refused port is not a server that is down: the AdminServer can be switched off, and is by default from 3.10 on.
+/// A refused connection does not mean that the server is down: the AdminServer can be disabled, and is by default from
+/// 3.10 on.
 package enum AdminAnswer: Hashable, Sendable {
     case object(JSON)
     case notServing
@@ -48,7 +49,7 @@ package enum AdminAnswer: Hashable, Sendable {
     private init(_ response: HTTPResponse) {
         switch response.status {
         case 200: self.init(body: response.body)
-        // Without a quorum some commands run into a null pointer, and Jetty shows its page for that.
+        // Without a quorum some commands throw a null pointer exception, and Jetty returns its error page.
         case 500 where response.header("Content-Type")?.lowercased().hasPrefix("text/html") == true: self = .notServing
         case let status: self = .garbage("HTTP status \(status)")
         }
@@ -118,9 +119,9 @@ package struct AdminStatistics: Hashable, Sendable {
     }
 }
 
-/// The answer to `voting_view`: who may vote, as this member sees it.
+/// The answer to `voting_view`: the voters that this member knows.
 package struct VotingView: Hashable, Sendable {
-    /// The numbers of the voters, rising.
+    /// The voter ids in ascending order.
     package var voterIDs: [Int]
 
     package init(_ json: JSON) throws(UnreadableAnswer) {

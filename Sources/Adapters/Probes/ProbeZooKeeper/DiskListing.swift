@@ -3,7 +3,7 @@
 
 import RunVocabulary
 
-/// The output of ``DiskStateScript``, line by line, before anything is concluded from it.
+/// The parsed output of ``DiskStateScript``, before interpretation.
 struct DiskListing: Hashable, Sendable {
     enum DirectoryState: String, Hashable {
         case ok
@@ -21,7 +21,7 @@ struct DiskListing: Hashable, Sendable {
         var name: String
         var zxid: Zxid
         var size: Int
-        /// What was sent of it, in order.
+        /// The byte ranges that the script sent, in order.
         var parts: [Part] = []
     }
 
@@ -35,7 +35,7 @@ struct DiskListing: Hashable, Sendable {
     var currentEpoch: String?
     var acceptedEpoch: String?
     var hasUnfinishedEpoch = false
-    /// Where a marker lies that lets an empty member vote: `data`, `log`.
+    /// The directories (`data`, `log`) with a marker that lets an empty member vote.
     var initializeMarkers: [String] = []
     /// Newest first; at most a hundred of each.
     var snapshots: [File] = []

@@ -1,21 +1,25 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A look at a member's disk, as a script for the member's own shell.
+/// A shell script that inspects a member's disk.
 ///
-/// Needs `sh`, `ls`, `dd`, `tr`, `od`, `sort`, `head` and `base64`, which coreutils and busybox both have; neither Java nor
-/// anything of ours has to be on the host. It only reads. A log is preallocated with zeros, so the script looks for the last
-/// block that holds anything by bisection, and sends that much of the log, or its last part if it is long.
+/// It is read-only and needs only `sh`, `ls`, `dd`, `tr`, `od`, `sort`, `head` and `base64`, which both coreutils and
+/// busybox provide. Logs are preallocated with zeros, so the script finds the last non-empty block by bisection, and
+/// sends the log up to there, or only its last part if it is long.
 ///
-/// Every failed command leads to a `problem` line, and the output ends in `done`: without that, and with any problem, the
-/// state of the disk stays unknown.
+/// Every failed command prints a `problem` line, and the output ends with `done`. If `done` is missing or there is any
+/// problem, the disk state is unknown.
 package enum DiskStateScript {
-    /// More output than this is never produced; a caller that limits what it reads needs at least as much.
+    /// The maximum output size.
+    ///
+    /// A caller's read limit must be at least this large.
     package static let outputLimit = 3 << 20
 
-    /// What the script prints first; the number changes with the format.
+    /// The script's first line of output.
+    ///
+    /// The number is the format version.
     static let banner = "selfheal-zookeeper-disk 1"
-    /// How many of the newest logs and snapshots are looked into.
+    /// The number of newest logs and snapshots to inspect.
     static let newestLimit = 3
 
     /// The data directory and the log directory, in this order, as in `zoo.cfg`: without `version-2`.

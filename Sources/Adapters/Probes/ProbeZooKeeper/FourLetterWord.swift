@@ -3,16 +3,16 @@
 
 package import Probes
 
-/// The questions ZooKeeper answers in plain text on its client port.
+/// The plain-text commands that ZooKeeper answers on its client port.
 ///
-/// Only words that read. The ones that reset statistics or change tracing are not spelled here, so no configuration can
-/// make a probe send them; the ones that dump every session or watch are left out because they are heavy.
+/// Only read-only commands are included, so no configuration can make a probe reset statistics or change tracing.
+/// Commands that dump every session or watch are omitted because they are expensive.
 package enum FourLetterWord: String, CaseIterable, Hashable, Sendable {
     /// The settings and, in an ensemble, the members.
     case conf
-    /// Whether writes are taken.
+    /// Whether the server accepts writes.
     case isro
-    /// Everything measured, one `key<TAB>value` a line.
+    /// All metrics, one `key<TAB>value` per line.
     case mntr
     /// Whether the process is alive, which says nothing about a quorum.
     case ruok
@@ -34,7 +34,7 @@ package enum FourLetterWord: String, CaseIterable, Hashable, Sendable {
     }
 }
 
-/// What a four-letter word brought back, before its text is read.
+/// The unparsed result of a four-letter word.
 package enum FourLetterAnswer: Hashable, Sendable {
     case text(String)
     /// The server runs and has no quorum, or is still starting.
@@ -58,7 +58,7 @@ package enum FourLetterAnswer: Hashable, Sendable {
         case .completed where reply.bytes.isEmpty: self = .empty
         case .completed: self = Self.sentence(reply.bytes) ?? Self.text(reply.bytes)
         case .refused: self = .refused
-        // A server that is just starting says its sentence and forgets to close.
+        // A server that is starting sends its message but does not close the connection.
         case .timedOut(.reply), .reset: self = Self.sentence(reply.bytes) ?? .unknown(reply.outcome)
         case let outcome: self = .unknown(outcome)
         }
@@ -81,9 +81,9 @@ package enum FourLetterAnswer: Hashable, Sendable {
     }
 }
 
-/// A text that is not what the question asked for.
+/// An answer that does not have the expected format.
 package struct UnreadableAnswer: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What is wrong with it, with the question named.
+    /// The problem, including the name of the command.
     package var description: String
 
     package init(_ description: String) {
@@ -91,7 +91,9 @@ package struct UnreadableAnswer: Error, Hashable, Sendable, CustomStringConverti
     }
 }
 
-/// What servers write is cut at bytes: to ask of each character what Unicode thinks of it took longer than all else about an answer.
+/// Byte-based string helpers.
+///
+/// Unicode-aware splitting took longer than all other handling of an answer.
 extension StringProtocol where SubSequence == Substring {
     /// The lines that are not empty.
     var lines: [Substring] {

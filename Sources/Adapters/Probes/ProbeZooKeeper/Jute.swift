@@ -1,12 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A record that ends early, or holds a length that cannot be.
+/// A record that is truncated or contains an impossible length.
 struct JuteError: Error, Hashable, Sendable {
     var message: String
 }
 
-/// Reads ZooKeeper's binary encoding: big-endian numbers, and texts and buffers with their length before them.
+/// Reads ZooKeeper's binary encoding: big-endian numbers, and length-prefixed strings and buffers.
 struct JuteReader {
     private var rest: ArraySlice<UInt8>
 
@@ -28,7 +28,9 @@ struct JuteReader {
         try self.readNumber(bytes: 1) != 0
     }
 
-    /// Length -1 stands for an absent buffer, which nothing here tells from an empty one.
+    /// Reads a buffer.
+    ///
+    /// An absent one (length -1) is returned as empty.
     mutating func readBuffer() throws(JuteError) -> [UInt8] {
         let length = try self.readInt32()
         if length == -1 { return [] }
@@ -49,7 +51,7 @@ struct JuteReader {
     mutating func readStrings() throws(JuteError) -> [String] {
         let count = try self.readInt32()
         if count == -1 { return [] }
-        // Each needs four bytes at least, so the count is bounded by what came.
+        // Each string needs at least four bytes, so the input size bounds the count.
         guard count >= 0, Int(count) <= self.rest.count / 4 else {
             throw JuteError(message: "a list of \(count) strings in \(self.rest.count) bytes")
         }
@@ -96,7 +98,7 @@ struct JuteWriter {
         self.write(Array(text.utf8))
     }
 
-    /// The bytes with their count before them, as they go over the wire.
+    /// The bytes with their length prefix, as sent on the wire.
     var frame: [UInt8] {
         var length = JuteWriter()
         length.write(Int32(self.bytes.count))

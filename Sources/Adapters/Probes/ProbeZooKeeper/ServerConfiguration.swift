@@ -1,7 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The answer to `conf`, of which the members matter most: they give the true size for the majority.
+/// The answer to `conf`.
+///
+/// Its member list gives the true ensemble size for computing the majority.
 package struct ServerConfiguration: Hashable, Sendable {
     package struct Member: Hashable, Sendable {
         package var id: Int
@@ -22,7 +24,9 @@ package struct ServerConfiguration: Hashable, Sendable {
     package var initLimit: Int?
     package var syncLimit: Int?
     package var serverID: Int?
-    /// By number; empty for a standalone server.
+    /// The members, sorted by id.
+    ///
+    /// Empty for a standalone server.
     package var members: [Member] = []
 
     package var voterCount: Int { self.members.count(where: \.isVoter) }
@@ -78,7 +82,7 @@ package struct ServerConfiguration: Hashable, Sendable {
 package enum WriteReadiness: String, Hashable, Sendable {
     case readWrite = "rw"
     case readOnly = "ro"
-    /// The server runs and serves nobody.
+    /// The server is running but not serving.
     case none = "null"
 
     package init(parsing text: String) throws(UnreadableAnswer) {

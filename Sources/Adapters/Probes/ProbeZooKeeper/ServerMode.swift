@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The part a server says it plays.
+/// The role that a server reports.
 ///
-/// A leader that has lost its majority still says `leader` until `syncLimit` ticks have passed: one server's word is not
-/// proof of a quorum.
+/// A leader that has lost its majority still reports `leader` for `syncLimit` ticks, so one server's answer does not
+/// prove a quorum.
 package enum ServerMode: Hashable, Sendable {
     case leader
     case follower
     case observer
     case standalone
-    /// Cut off from the quorum, answering reads from what it last knew.
+    /// The server is cut off from the quorum and serves reads from its last known state.
     case readOnly
     /// A word this version of Selfheal does not know.
     case unknown(String)
@@ -38,7 +38,7 @@ package enum ServerMode: Hashable, Sendable {
         }
     }
 
-    /// Whether reads and writes are taken, or `nil` for a word we do not know.
+    /// Whether the server accepts reads and writes, or `nil` for an unknown mode.
     package var isServing: Bool? {
         switch self {
         case .leader, .follower, .observer, .standalone: true

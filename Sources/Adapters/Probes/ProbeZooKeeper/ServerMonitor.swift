@@ -8,7 +8,9 @@ package struct ServerMonitor: Hashable, Sendable {
         package var value: String
     }
 
-    /// Some 40 in 3.4, some 500 since 3.6; more are not read.
+    /// The maximum number of entries to read.
+    ///
+    /// Version 3.4 has about 40, and 3.6 and later about 500.
     private static let entryLimit = 10_000
 
     /// In the server's order.
@@ -30,7 +32,7 @@ package struct ServerMonitor: Hashable, Sendable {
 
     package subscript(_ key: String) -> String? { self.values[key] }
 
-    /// A counter; the text of a fraction or `NaN` is none, and neither is a number too large to calculate with.
+    /// Returns an integer counter, or `nil` for a fraction, `NaN`, or a number too large for arithmetic.
     package func count(_ key: String) -> Int? {
         self.values[key].flatMap { Int($0) }.flatMap { $0.magnitude <= 1 << 53 ? $0 : nil }
     }
@@ -44,7 +46,7 @@ package struct ServerMonitor: Hashable, Sendable {
 
     /// Whether the member takes part in broadcasts, or `nil` before 3.6, which does not say.
     package var isBroadcasting: Bool? {
-        // A standalone server has no part in any ensemble and says nothing either.
+        // A standalone server belongs to no ensemble and also omits this.
         self.values["zk_peer_state"].map { $0.hasSuffix("broadcast") }
     }
 
@@ -58,7 +60,9 @@ package struct ServerMonitor: Hashable, Sendable {
     package var outstanding: Int? { self.count("zk_outstanding_requests") }
     package var averageLatencyMilliseconds: Double? { self.number("zk_avg_latency") }
 
-    /// How many voters may still be lost before the quorum is: on the leader, where both numbers are known.
+    /// The number of voters that can be lost without losing the quorum.
+    ///
+    /// Only the leader reports the inputs.
     package var quorumMargin: Int? {
         guard let synced = self.syncedFollowers, let size = self.quorumSize else { return nil }
         return synced + 1 - (size / 2 + 1)

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a server says about one znode.
+/// The status of one znode.
 package struct ZnodeStatus: Hashable, Sendable {
     package var created: Zxid
     package var modified: Zxid
@@ -33,10 +33,9 @@ package struct Znode: Hashable, Sendable {
     package var status: ZnodeStatus
 }
 
-/// How a znode ends.
 package enum ZnodeLifetime: Int32, Hashable, Sendable {
     case persistent = 0
-    /// With the session that created it.
+    /// The znode is deleted when the session that created it ends.
     case ephemeral = 1
 }
 
@@ -78,7 +77,7 @@ package struct ZooKeeperCode: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The bodies of requests and how their replies are read.
+/// Encodes request bodies and decodes their replies.
 enum SessionMessage {
     enum Operation: Int32 {
         case create = 1
@@ -116,7 +115,7 @@ enum SessionMessage {
 
     static func emptyBody(_ writer: inout JuteWriter) {}
 
-    /// A path with the wish for a watch, which is always no.
+    /// Encodes a path with the watch flag off.
     static func path(_ path: String) -> (inout JuteWriter) -> Void {
         {
             $0.write(path)
@@ -128,7 +127,7 @@ enum SessionMessage {
         {
             $0.write(path)
             $0.write(data)
-            $0.write(Int32(1))  // one entry in the access list: everybody may do everything
+            $0.write(Int32(1))  // one ACL entry, which grants all permissions to everyone
             $0.write(Int32(31))
             $0.write("world")
             $0.write("anyone")
@@ -173,7 +172,7 @@ struct ConnectReply: Hashable, Sendable {
     }
 }
 
-/// What comes before the body of every later reply.
+/// The header of every reply after the first.
 struct ReplyHeader: Hashable, Sendable {
     static let length = 16
 

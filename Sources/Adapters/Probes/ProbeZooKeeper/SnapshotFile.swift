@@ -1,21 +1,21 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One of ZooKeeper's snapshots, as far as it was looked at.
+/// One of ZooKeeper's snapshots, as far as it was inspected.
 package struct SnapshotFile: Hashable, Sendable {
-    /// How much of the file was checked, and what came out.
+    /// The extent and result of the check.
     package enum Check: Hashable, Sendable {
         /// The checksum over the whole file is right.
         case checksum
-        /// Only the header and the end were looked at, as a server does before it reads the file.
+        /// Only the header and the end were checked, as a server does before it reads the file.
         case ends
-        /// A compressed snapshot, of which nothing was looked at.
+        /// A compressed snapshot, whose contents were not checked.
         case nameOnly
         case broken(String)
     }
 
     private static let magic: [UInt8] = Array("ZKSN".utf8) + [0, 0, 0, 2]
-    /// A text of one byte, which is a slash, seals every snapshot.
+    /// The length-prefixed string "/", which ends every snapshot.
     private static let seal: [UInt8] = [0, 0, 0, 1, UInt8(ascii: "/")]
     /// The checksum before the seal.
     private static let checksumLength = 8

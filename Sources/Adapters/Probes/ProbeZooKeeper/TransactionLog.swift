@@ -1,20 +1,20 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a look into one of ZooKeeper's transaction logs showed.
+/// The result of inspecting one ZooKeeper transaction log.
 ///
-/// A log is a 16-byte header and then records: checksum, length, entry, the letter `B`. It is filled with zeros far ahead,
-/// so its size says nothing. Judged the way a starting server would: a last record that is cut short is quietly dropped,
-/// while one with a wrong checksum keeps the server from starting.
+/// A log has a 16-byte header followed by records, each with a checksum, a length, the entry and the letter `B`. It is
+/// preallocated with zeros, so its size is meaningless. The checks match those of a starting server: a truncated last
+/// record is silently dropped, but a wrong checksum prevents startup.
 package struct TransactionLog: Hashable, Sendable {
     package enum End: Hashable, Sendable {
         /// After the last record there are zeros, or nothing.
         case clean
-        /// The last record is cut short, and a server goes on from the one before.
+        /// The last record is truncated, and a server continues from the previous one.
         case torn(at: Int)
         /// A server will not start from this.
         case corrupt(at: Int, reason: String)
-        /// Nothing in these bytes could be taken for a record, so they say nothing.
+        /// No record was found in these bytes, so the result is inconclusive.
         case noRecordFound
     }
 
@@ -25,14 +25,14 @@ package struct TransactionLog: Hashable, Sendable {
     /// Session, request number, zxid, time and type.
     private static let entryHeaderLength = 32
     private static let endMark = UInt8(ascii: "B")
-    /// A server takes no longer record unless its `jute.maxbuffer` was raised.
+    /// The maximum record size that a server accepts, unless its `jute.maxbuffer` was raised.
     private static let usualEntryLimit = 2 * 0xF_FFFF
-    /// Bytes that may be summed while looking for a place to start in the middle of a log.
+    /// The maximum number of bytes to checksum while searching for a record in the middle of a log.
     private static let searchBudget = 64 << 20
 
     package var recordCount = 0
     package var firstZxid: Zxid?
-    /// Of the last whole record with the right checksum.
+    /// The zxid of the last complete record with a valid checksum.
     package var lastZxid: Zxid?
     package var end = End.clean
 
@@ -118,11 +118,11 @@ package struct TransactionLog: Hashable, Sendable {
 
     // MARK: Finding a record
 
-    /// The first place from which a whole record with the right checksum can be read.
+    /// Returns the first offset of a complete record with a valid checksum.
     ///
-    /// A checksum has 32 bits in a field of 64, the length must lead to a `B`, and then the sum must be right: nothing but a
-    /// record fits by chance. A client could write one into a znode; then a sound log may be called damaged, which stops us,
-    /// but never the other way round.
+    /// The checksum fills only 32 bits of its 64-bit field, the length must lead to a `B`, and the sum must match, so
+    /// accidental matches are practically impossible. A client could store a fake record in a znode. That can make an
+    /// intact log look damaged, which safely stops the run, but never the reverse.
     private static func firstRecord(in bytes: [UInt8], from start: Int) -> Int? {
         var budget = self.searchBudget
         var position = start

@@ -3,7 +3,7 @@
 
 package import Probes
 
-/// What can be asked about one member.
+/// A check that the probe can run on one member.
 package enum ZooKeeperProbeSpec: String, CaseIterable, Hashable, Sendable {
     case srvr
     case mntr
@@ -11,11 +11,11 @@ package enum ZooKeeperProbeSpec: String, CaseIterable, Hashable, Sendable {
     case zabState = "zabstate"
     /// Over SSH, by ``DiskStateScript``.
     case diskEpoch = "disk_epoch"
-    /// Over a session of its own, and so the question that proves most.
+    /// Reads the cluster id through a new session, which is the strongest check.
     case clusterID = "cluster_id"
 }
 
-/// What came back, `nil` for what was not asked.
+/// The answers, each `nil` if it was not requested.
 package struct ZooKeeperAnswers: Hashable, Sendable {
     package enum ClusterID: Hashable, Sendable {
         case found(String)
@@ -47,10 +47,10 @@ package struct ZooKeeperAnswers: Hashable, Sendable {
     }
 }
 
-/// Asks one member over the network, all questions at once.
+/// Probes one member over the network, running all checks concurrently.
 ///
-/// The disk is not asked here, because that goes over SSH: whoever holds a connection runs ``DiskStateScript`` and puts the
-/// result into ``ZooKeeperAnswers/disk``.
+/// The disk check needs SSH and is not run here. The caller runs ``DiskStateScript`` and stores the result in
+/// ``ZooKeeperAnswers/disk``.
 package struct ZooKeeperProbe: Hashable, Sendable {
     package var address: String
     package var clientPort: UInt16
@@ -58,7 +58,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     package var adminPort: UInt16?
     /// The znode under which Kafka keeps its data; empty for the root.
     package var chroot: String
-    /// For each question.
+    /// The timeout for each check.
     package var timeout: Duration
 
     package init(address: String, clientPort: UInt16, adminPort: UInt16? = nil, chroot: String = "", timeout: Duration)
@@ -71,7 +71,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
     }
 
     package func ask(_ questions: Set<ZooKeeperProbeSpec>, using prober: SocketProber) async -> ZooKeeperAnswers {
-        // What monitors ask many times a second, without a task for each question that could have been asked, too.
+        // Fast path for monitors, which send this many times a second: avoid one task for each possible check.
         if questions == [.srvr] {
             return ZooKeeperAnswers(srvr: await self.say(.srvr, using: prober))
         }
@@ -100,7 +100,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
         return FourLetterAnswer(await prober.exchange(exchange))
     }
 
-    /// Asks the AdminServer, or nobody if it has no port.
+    /// Sends a command to the AdminServer, or returns `nil` if it has no port.
     package func command(_ command: AdminCommand, using prober: SocketProber) async -> AdminAnswer? {
         guard let adminPort = self.adminPort else { return nil }
         let probe = command.probe(address: self.address, port: adminPort, timeout: self.timeout)
@@ -121,7 +121,7 @@ package struct ZooKeeperProbe: Hashable, Sendable {
             } else {
                 answer = .absent(await session.explainMissingClusterID(under: self.chroot))
             }
-            // The answer stands, whether or not the goodbye arrives.
+            // The answer is valid even if closing the session fails.
             try? await session.close()
             return answer
         } catch {

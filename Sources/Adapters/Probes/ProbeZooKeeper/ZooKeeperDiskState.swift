@@ -1,18 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a member holds on its disk, and whether it can start from that.
+/// The data on a member's disk, and whether the member can start from it.
 ///
-/// Said of one moment: a running server goes on writing, and a torn record may be one that is being written.
+/// This is a snapshot in time: a running server keeps writing, so a torn record may be one that is still being written.
 package struct ZooKeeperDiskState: Hashable, Sendable {
     package enum Verdict: Hashable, Sendable {
         /// A server would start from this.
         case intact
-        /// The directories were read, and there is neither a snapshot nor a log in them.
+        /// The directories are readable and contain neither a snapshot nor a log.
         case lost
-        /// There is something, and a server would refuse to start from it, or drop part of it.
+        /// There is data, but a server would refuse to start from it or would drop part of it.
         case damaged(String)
-        /// Not looked at, or not wholly: nothing may be concluded.
+        /// The disk was not inspected, or not completely, so no conclusion is possible.
         case unknown(String)
     }
 
@@ -34,20 +34,22 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
 
     package var verdict: Verdict
     package var myID: Int?
-    /// What votes are compared by first; -1 in an empty member that may not vote.
+    /// The first criterion by which votes are compared.
+    ///
+    /// It is -1 in an empty member that may not vote.
     package var currentEpoch: Int64?
     package var acceptedEpoch: Int64?
     package var lastZxid: LastZxid?
-    /// Newest first, those that were looked into.
+    /// The inspected snapshots, newest first.
     package var snapshots: [SnapshotFile] = []
     /// The names of the logs, newest first, at most a hundred.
     package var logNames: [String] = []
-    /// Where a marker lies that lets an empty member vote: `data`, `log`.
+    /// The directories (`data`, `log`) with a marker that lets an empty member vote.
     package var initializeMarkers: [String] = []
-    /// What an operator should know besides, one sentence each.
+    /// Additional remarks for the operator, one sentence each.
     package var notes: [String] = []
 
-    /// For a disk that could not be looked at, such as when the host does not answer.
+    /// Returns the state of a disk that could not be inspected, for example because the host does not answer.
     package static func unknown(_ reason: String) -> Self {
         Self(verdict: .unknown(reason))
     }
@@ -80,7 +82,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
     private mutating func judge(_ listing: DiskListing) -> Verdict {
         if let reason = Self.reasonNotSeen(listing) { return .unknown(reason) }
         guard listing.snapshotCount > 0 || listing.logCount > 0 else {
-            // An empty mount point looks just like this.
+            // An empty mount point would look the same.
             return self.myID == nil
                 ? .unknown(
                     "the data directory holds neither myid nor data; is its disk mounted, and is the path right?"
@@ -120,7 +122,7 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         return nil
     }
 
-    /// Finds the snapshot a server would start from, the way it does: the newest that is not broken.
+    /// Finds the snapshot that a server would start from, which is the newest intact one.
     private mutating func judgeSnapshots(_ listing: DiskListing) -> (zxid: Zxid?, trouble: Verdict?) {
         guard let newest = listing.snapshots.first else {
             // Logs can replace a snapshot only if they start at the first transaction of an epoch.
@@ -171,7 +173,8 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
             guard let part = file.parts.first else { break }
             examined += 1
             if file.size == 0 {
-                // Made just before a crash. A server removes it if it is the newest, and stumbles over any other.
+                // The file was created just before a crash. A server removes it if it is the newest, and fails on any
+                // other.
                 if index > 0 { trouble = .damaged("\(file.name) is empty and not the newest log") }
                 continue
             }
@@ -196,7 +199,9 @@ package struct ZooKeeperDiskState: Hashable, Sendable {
         return trouble
     }
 
-    /// Compares the two epoch files with each other and with the data; missing ones are made anew by the server.
+    /// Compares the two epoch files with each other and with the data.
+    ///
+    /// A server recreates missing ones.
     private func judgeEpochs(_ listing: DiskListing) -> Verdict? {
         for (name, text, value) in [
             ("currentEpoch", listing.currentEpoch, self.currentEpoch),

@@ -3,29 +3,31 @@
 
 import Probes
 
-/// What is known about one member after asking it, in one value.
+/// The merged result of probing one member.
 ///
-/// `nil` means unknown everywhere. A time-out, a word that is not permitted and an AdminServer that is switched off never
-/// turn into `false`; a refused connection to the client port does.
+/// `nil` always means unknown. A timeout, a command that is not whitelisted, or a disabled AdminServer never yields
+/// `false`. A refused connection to the client port does.
 package struct ZooKeeperReport: Hashable, Sendable {
     package enum Data: String, Hashable, Sendable {
         case intact
         case lost
         case damaged
-        /// Not asked, or asked without success.
+        /// The disk was not checked, or the check failed.
         case unknown
     }
 
-    /// Whether the member said anything; `false` only if its client port refused every connection.
+    /// Whether the member responded.
+    ///
+    /// This is `false` only if its client port refused every connection.
     package var answered: Bool?
-    /// Whether it takes reads and writes, by its own word.
+    /// Whether the member reports that it accepts reads and writes.
     package var serving: Bool?
     package var mode: ServerMode?
-    /// From the running server if it told, else from the disk.
+    /// The zxid that the running server reported, or else the one on its disk.
     package var zxid: Zxid?
     /// Whether there may be transactions after ``zxid``, as when the end of a log could not be read.
     package var isZxidLowerBound = false
-    /// The epoch a vote of this member would carry, as far as known: from the disk, else of its last transaction.
+    /// The epoch that this member would vote with: the one on its disk, or else that of its last transaction.
     package var epoch: Int64?
     package var data = Data.unknown
     package var clusterID: String?
@@ -37,7 +39,9 @@ package struct ZooKeeperReport: Hashable, Sendable {
     package var nodeCount: Int?
     /// The server's own average, in milliseconds.
     package var averageLatencyMilliseconds: Double?
-    /// What kept a question from being answered, and contradictions; empty when all is well.
+    /// The failed checks and the contradictions.
+    ///
+    /// Empty if there are none.
     package var problems: [String] = []
 
     /// The problems in one sentence, or `nil`.
@@ -45,7 +49,7 @@ package struct ZooKeeperReport: Hashable, Sendable {
         self.problems.isEmpty ? nil : self.problems.joined(separator: "; ")
     }
 
-    /// Merges the answers; the order of the questions does not matter.
+    /// Merges the answers, independently of their order.
     package init(merging answers: ZooKeeperAnswers) {
         var clientPort: [Evidence] = []
         if let srvr = answers.srvr { clientPort.append(self.take(srvr, of: .srvr)) }
@@ -57,7 +61,7 @@ package struct ZooKeeperReport: Hashable, Sendable {
     }
 }
 
-// MARK: What each answer is evidence of
+// MARK: Evidence from each answer
 
 extension ZooKeeperReport {
     private struct Evidence {
@@ -112,7 +116,7 @@ extension ZooKeeperReport {
         self.averageLatencyMilliseconds = monitor.averageLatencyMilliseconds ?? self.averageLatencyMilliseconds
         self.syncedFollowers = monitor.syncedFollowers
         self.quorumSize = monitor.quorumSize
-        // In a phase before broadcast the member answers already and does not serve yet.
+        // Before the broadcast phase, a member answers but does not serve yet.
         return monitor.isBroadcasting == false ? false : monitor.mode.isServing
     }
 
@@ -167,7 +171,9 @@ extension ZooKeeperReport {
         }
     }
 
-    /// Tells a standalone server from a member without a quorum; both have an empty `zabstate`.
+    /// Distinguishes a standalone server from a member without a quorum.
+    ///
+    /// Both have an empty `zabstate`.
     private mutating func servesWithoutPhase(_ statistics: AdminAnswer) -> Bool? {
         if statistics == .notServing { return false }
         guard case .object(let json) = statistics, let mode = try? AdminStatistics(json).mode else {
@@ -200,11 +206,12 @@ extension ZooKeeperReport {
             self.zxid = last.value
             self.isZxidLowerBound = !last.isExact
         }
-        // A running member has at least the epoch it last wrote with, whatever was on the disk a moment before.
+        // A running member has at least the epoch of its last transaction, even if the disk showed an older one a
+        // moment before.
         self.epoch = [disk.currentEpoch, self.zxid?.epoch].compactMap { $0 }.max()
     }
 
-    // MARK: What follows from all of it
+    // MARK: Conclusion
 
     private mutating func conclude(clientPort: [Evidence], admin: Evidence) {
         let all = clientPort + [admin]
@@ -219,7 +226,7 @@ extension ZooKeeperReport {
         if claims.count > 1 {
             self.problems.append("the responses disagree on whether the member is serving; it is changing state")
         } else if refusals > 0, clientPort.contains(where: { $0.answered == nil }) {
-            // One port that refuses one connection and swallows another: a firewall, or a process just ending.
+            // One connection was refused and another timed out, which suggests a firewall or a process that is exiting.
             self.problems.append("the client port refused one connection and did not respond on another")
         } else {
             self.serving = claims.first

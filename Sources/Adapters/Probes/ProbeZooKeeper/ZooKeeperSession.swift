@@ -4,19 +4,20 @@
 package import Probes
 import RunVocabulary
 
-/// Why a session could not do what it was asked to.
+/// An error from a ZooKeeper session.
 package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Reason: Hashable, Sendable {
-        /// The socket did not carry it; see ``SocketReply/Outcome``.
+        /// The connection failed; see ``SocketReply/Outcome``.
         case connection(SocketReply.Outcome)
-        /// The server took the connection and closed it without a session: it has no quorum, or too many connections.
+        /// The server accepted the connection and closed it without a session, because it has no quorum or too many
+        /// connections.
         case turnedAway
         /// The server is cut off from its quorum and answers reads only.
         case readOnlyServer
         case sessionExpired
         /// The server answered with an error.
         case refused(ZooKeeperCode)
-        /// The reply is not what was asked for, or too long.
+        /// The reply is unexpected or too long.
         case malformedReply(String)
         /// The tree is larger than the caller allowed.
         case treeTooLarge(limit: Int)
@@ -26,7 +27,7 @@ package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringCon
 
     package var reason: Reason
     package var peer: String
-    /// What was being done, with its path.
+    /// The operation that failed, with its path.
     package var action: String
 
     package init(reason: Reason, peer: String, action: String) {
@@ -52,15 +53,17 @@ package struct ZooKeeperSessionError: Error, Hashable, Sendable, CustomStringCon
     }
 }
 
-/// A client session: the only question that goes the way a client's would.
+/// A client session, which is the only check that takes the same path as a real client.
 ///
-/// One request at a time, which the type enforces by being not copyable. Nothing keeps the session alive between requests:
-/// it is for a look or a few writes, not for waiting. Letting go of it closes the socket, and the server ends the session
-/// when its time is over; ``close()`` ends it at once, ephemeral nodes included.
+/// The type is noncopyable, which enforces one request at a time. It sends no pings, so it suits a probe or a few
+/// writes but not waiting. Releasing it closes the socket, and the server expires the session later. ``close()`` ends
+/// it at once, along with its ephemeral nodes.
 package struct ZooKeeperSession: ~Copyable {
-    /// Watch events and pings that may come before the reply we wait for; we ask for neither.
+    /// The maximum number of watch events and pings to skip before a reply.
+    ///
+    /// We request neither.
     private static let strayReplyLimit = 16
-    /// Asked of the server, which cuts it to what it allows.
+    /// The requested session timeout, which the server clamps to its limits.
     private static let sessionTimeoutMilliseconds: Int32 = 10_000
 
     private var connection: SocketConnection
@@ -69,12 +72,14 @@ package struct ZooKeeperSession: ~Copyable {
     private var hasEnded = false
     package let peer: String
     package let sessionID: Int64
-    /// After so long without a request the server ends the session.
+    /// The idle time after which the server expires the session.
     package let negotiatedTimeout: Duration
-    /// The highest transaction this server has shown.
+    /// The highest zxid that this server has reported.
     package private(set) var lastZxid = Zxid(0)
 
-    /// Connects to one member and opens a session there; every later request has the same time-out.
+    /// Connects to one member and opens a session.
+    ///
+    /// All later requests use the same timeout.
     package static func open(
         address: String,
         port: UInt16,
@@ -153,7 +158,7 @@ extension ZooKeeperSession {
         }
     }
 
-    /// Creates a znode that everybody may read and change.
+    /// Creates a znode with an open ACL.
     package mutating func create(
         _ path: String,
         data: [UInt8] = [],
@@ -180,7 +185,7 @@ extension ZooKeeperSession {
         }
     }
 
-    /// Goes through the leader and a majority, and so shows that there is one.
+    /// Sends a sync through the leader, which proves that there is a quorum.
     package mutating func sync(_ path: String = "/") async throws(ZooKeeperSessionError) {
         let body: (inout JuteWriter) -> Void = { $0.write(path) }
         _ = try await self.ask(.sync, "sync \(path)", body) { reader throws(JuteError) in try reader.readString() }
@@ -292,7 +297,7 @@ extension ZooKeeperSession {
     }
 }
 
-/// Why no frame came.
+/// The reason that no frame arrived.
 private enum FrameFailure: Error {
     case socket(SocketReply.Outcome)
     case badLength(Int)
@@ -306,10 +311,12 @@ private enum FrameFailure: Error {
 }
 
 extension SocketConnection {
-    /// The longest reply taken; a server's own limit for one znode is 1 MiB unless raised.
+    /// The maximum reply size.
+    ///
+    /// A server's default limit for one znode is 1 MiB.
     private static var frameLimit: Int { 8 << 20 }
 
-    /// Sends a request, or nothing, and reads one frame without its length.
+    /// Sends a request, which may be empty, and reads one frame without its length prefix.
     fileprivate mutating func receiveFrame(
         after request: [UInt8],
         by deadline: ContinuousClock.Instant

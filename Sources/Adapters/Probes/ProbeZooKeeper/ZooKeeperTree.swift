@@ -1,10 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Every znode that one member holds, for comparing members with each other.
+/// All znodes of one member, for comparing members.
 ///
-/// Members can differ for ever with equal zxids and green health checks, when their histories forked; only their content
-/// shows it. Two snapshots of a tree that is being written to differ too, so compare twice before believing it.
+/// After a forked history, members can differ permanently despite equal zxids and passing health checks, and only their
+/// content reveals it. Two reads of a tree that is being written also differ, so confirm a difference with a second
+/// comparison.
 package struct ZooKeeperTree: Hashable, Sendable {
     package struct Node: Hashable, Sendable {
         package var path: String
@@ -18,7 +19,7 @@ package struct ZooKeeperTree: Hashable, Sendable {
         }
     }
 
-    /// By path; without `/zookeeper`, which the server keeps for itself.
+    /// The znodes sorted by path, without the server's own `/zookeeper`.
     package let nodes: [Node]
 
     package init(nodes: [Node]) {
@@ -29,7 +30,7 @@ package struct ZooKeeperTree: Hashable, Sendable {
         self.nodes.first { $0.path == path }
     }
 
-    /// The paths that only one of the trees has, or that hold something else in the other, sorted.
+    /// Returns the sorted paths that exist in only one tree or have different data.
     package func differences(from other: ZooKeeperTree) -> [String] {
         let mine = Set(self.nodes)
         let theirs = Set(other.nodes)
@@ -38,7 +39,7 @@ package struct ZooKeeperTree: Hashable, Sendable {
 }
 
 extension ZooKeeperSession {
-    /// The most bytes of data a tree may hold in all.
+    /// The maximum total data size of a tree.
     private static var treeDataLimit: Int { 64 << 20 }
 
     /// Reads the whole tree as this member has it, or throws once there are more znodes than the limit.
@@ -53,7 +54,7 @@ extension ZooKeeperSession {
                 node = try await self.get(path)
                 children = node.status.childCount > 0 ? try await self.children(of: path) : []
             } catch {
-                // Deleted while we were looking.
+                // The znode was deleted during the traversal.
                 if error.reason == .refused(.noNode) { continue }
                 throw error
             }

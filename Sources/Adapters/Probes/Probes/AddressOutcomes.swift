@@ -6,10 +6,10 @@ struct AddressOutcomes {
     /// The least definite failure so far.
     private(set) var failure: SocketReply.Outcome?
 
-    /// Keeps the outcome that says least about the target.
+    /// Records an outcome, and returns the least conclusive one so far.
     ///
-    /// One address of a name may refuse while another stays silent; then the name as a whole is not known to be down.
-    /// An IPv6 address on a host without IPv6 is ignored, because no probe could ever have reached it.
+    /// If one address refuses while another times out, the name as a whole is not known to be down. An IPv6 address is
+    /// ignored if this host has no IPv6, because no probe could reach it.
     mutating func note(_ outcome: SocketReply.Outcome, lacksIPv6: Bool) -> SocketReply.Outcome {
         guard !lacksIPv6 else { return self.failure ?? outcome }
         let worst = self.failure.map { Self.rank($0) > Self.rank(outcome) ? $0 : outcome } ?? outcome

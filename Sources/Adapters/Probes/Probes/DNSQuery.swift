@@ -4,11 +4,11 @@
 internal import CLinux
 package import RunVocabulary
 
-/// One question of the domain name system, and how its answer is read (RFC 1035, RFC 3596).
+/// A DNS query and the parser for its response (RFC 1035, RFC 3596).
 ///
-/// The bytes are those of a message; over TCP two bytes of length stand before it.
+/// The bytes are those of a bare message. Over TCP it is preceded by a two-byte length.
 package struct DNSQuery: Hashable, Sendable {
-    /// What a server said.
+    /// A server's response.
     package struct Answer: Hashable, Sendable {
         /// The reason why a reply without an error and without addresses does not answer the question.
         package enum Gap: Hashable, Sendable {
@@ -18,7 +18,8 @@ package struct DNSQuery: Hashable, Sendable {
             case alias
         }
 
-        /// 0: it knows; 3: there is no such name; everything else: it cannot tell.
+        /// The response code: 0 for success, 3 if the name does not exist, and any other value if the server cannot
+        /// answer.
         package var code: UInt8
         /// In the server's order, at most ``DNSQuery/addressLimit``.
         package var addresses: [String]
@@ -37,7 +38,7 @@ package struct DNSQuery: Hashable, Sendable {
     private let type: DNSAddressType
     private let id: UInt16
 
-    /// - Throws: why the text can be no name in a question.
+    /// Creates a query, or throws if `name` is not a valid DNS name.
     package init(name: String, type: DNSAddressType, id: UInt16) throws(Malformed) {
         let labels = (name.hasSuffix(".") ? name.dropLast() : name[...]).split(
             separator: ".",
@@ -69,7 +70,7 @@ package struct DNSQuery: Hashable, Sendable {
         }
     }
 
-    /// Asks for recursion, about the Internet.
+    /// The encoded query, with recursion desired and class IN.
     package var bytes: [UInt8] {
         Self.pair(self.id) + [0x01, 0x00, 0, 1, 0, 0, 0, 0, 0, 0] + self.name + Self.pair(self.typeNumber) + [0, 1]
     }
@@ -111,7 +112,7 @@ package struct DNSQuery: Hashable, Sendable {
         for _ in 0..<records {
             let (type, kind, data) = try reader.record()
             types.insert(type)
-            // Names on the way to the address come along; they are of other types.
+            // Skip records of other types, such as the CNAMEs that lead to the address.
             guard type == self.typeNumber, kind == 1 else { continue }
             guard let text = Self.text(data) else {
                 throw Malformed(message: "an address has \(data.count) bytes")
@@ -134,7 +135,7 @@ package struct DNSQuery: Hashable, Sendable {
         return isAuthoritative ? nil : .referral
     }
 
-    /// Letters are the same in either case, and servers may change it.
+    /// Compares names case-insensitively, because servers may change the case.
     private static func isSame(_ left: [UInt8], _ right: [UInt8]) -> Bool {
         func lower(_ byte: UInt8) -> UInt8 { (0x41...0x5A).contains(byte) ? byte + 0x20 : byte }
         return left.count == right.count && zip(left, right).allSatisfy { lower($0) == lower($1) }
@@ -182,7 +183,9 @@ package struct DNSQuery: Hashable, Sendable {
             return (type, kind, try self.bytes(Int(length)))
         }
 
-        /// A name with its pointers followed; each must lead backwards, so that none leads in a circle.
+        /// Reads a compressed name.
+        ///
+        /// Pointers must point backwards, which prevents loops.
         mutating func name() throws(Malformed) -> [UInt8] {
             var name: [UInt8] = []
             var place = self.position
@@ -217,7 +220,7 @@ package struct DNSQuery: Hashable, Sendable {
 }
 
 extension SocketProber {
-    /// Asks one server over TCP, where an answer is never cut short nor sent by a stranger.
+    /// Queries one server over TCP, where responses are neither truncated nor easily spoofed.
     package func resolve(
         _ question: DNSQuery,
         at server: String,

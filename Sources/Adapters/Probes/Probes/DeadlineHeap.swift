@@ -1,17 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that waits for a moment and remembers its place in a ``DeadlineHeap``.
+/// An element with a deadline, which stores its own index in a ``DeadlineHeap``.
 protocol HasDeadline: AnyObject {
     var deadline: MonotonicTime { get }
     /// Owned by the heap; `nil` while not in it.
     var heapIndex: Int? { get set }
 }
 
-/// Finds the earliest deadline at once, and takes any element out in logarithmic time.
+/// A min-heap of deadlines that can remove any element in logarithmic time.
 ///
-/// Elements know their index, so one that finishes early leaves nothing behind: the heap is never larger than the
-/// number of jobs under way.
+/// Elements know their index, so a job that finishes early is removed at once, and the heap never holds more than the
+/// active jobs.
 struct DeadlineHeap<Element: HasDeadline> {
     private var elements: [Element] = []
 
@@ -25,7 +25,7 @@ struct DeadlineHeap<Element: HasDeadline> {
         self.siftUp(from: self.elements.count - 1)
     }
 
-    /// Takes the element out, or does nothing if it is not in.
+    /// Removes the element if it is in the heap.
     mutating func remove(_ element: Element) {
         guard let index = element.heapIndex else { return }
         element.heapIndex = nil

@@ -3,10 +3,10 @@
 
 import Dispatch
 
-/// Runs tasks on the driver's thread, between two looks at its sockets.
+/// Runs tasks on the driver's thread, between polls.
 ///
-/// A task that asks, waits and asks again then never changes threads, and no thread is woken for it. It must not block, and what takes long
-/// keeps every socket waiting.
+/// A task that sends several requests in sequence then never switches threads or wakes one. It must not block, and any
+/// long computation delays all sockets.
 final class DriverExecutor: TaskExecutor {
     private let inbox: DriverInbox
 
@@ -25,7 +25,7 @@ final class DriverExecutor: TaskExecutor {
         unsafe job.runSynchronously(on: self.asUnownedTaskExecutor())
     }
 
-    /// Where the driver has ended, its tasks go on all the same: somebody waits for them.
+    /// Runs a job on another queue after the driver has stopped, because its caller is still waiting.
     func runElsewhere(_ job: UnownedJob) {
         DispatchQueue.global().async { self.run(job) }
     }

@@ -5,7 +5,7 @@ import CLinux
 import Synchronization
 import SystemIO
 
-/// Says to the driver, before or after it has seen the job, that nobody waits any more.
+/// Signals cancellation to the driver, whether or not it has seen the job yet.
 final class CancellationFlag: Sendable {
     private let flag = Atomic(false)
 
@@ -16,21 +16,21 @@ final class CancellationFlag: Sendable {
     }
 }
 
-/// A number for each call into the driver, never used twice.
+/// A unique id for each call into the driver.
 struct JobID: Hashable, Sendable {
     let rawValue: UInt64
 }
 
-/// Names an open socket of the driver.
+/// Identifies an open socket of the driver.
 ///
-/// The generation changes each time a place is used again, so that an event or a command meant for a closed socket can
-/// never reach the one that took its file descriptor.
+/// The generation changes whenever a slot is reused, so an event or command for a closed socket never reaches the one
+/// that reuses its descriptor.
 struct SocketToken: Hashable, Sendable {
     let index: UInt32
     let generation: UInt32
 }
 
-/// What other threads ask of the driver.
+/// A request from another thread to the driver.
 enum DriverCommand: Sendable {
     case begin(JobRequest)
     case cancel(JobID)
@@ -38,7 +38,7 @@ enum DriverCommand: Sendable {
     case lookedUp(JobID, NameLookup)
 }
 
-/// One piece of work, handed over whole.
+/// The complete description of one job.
 struct JobRequest: Sendable {
     enum Place: Sendable {
         case address(SocketAddress)
@@ -65,9 +65,10 @@ struct JobResult: Sendable {
     var token: SocketToken?
 }
 
-/// The one way from other threads to the driver.
+/// The only channel from other threads to the driver.
 ///
-/// New jobs are limited; cancellations and the rest are not counted, since each belongs to a job that was.
+/// The number of new jobs is limited. Cancellations and other commands are not counted, because each belongs to a
+/// counted job.
 final class DriverInbox: Sendable {
     enum Refusal: Sendable {
         case full
@@ -82,9 +83,11 @@ final class DriverInbox: Sendable {
 
     private struct State {
         var commands: [DriverCommand] = []
-        /// Tasks that go on, on the driver's thread.
+        /// The tasks that are ready to run on the driver's thread.
         var tasks: [UnownedJob] = []
-        /// Set while the driver waits for its sockets: whoever has something for it wakes it then, and only then.
+        /// Whether the driver is blocked in `epoll`.
+        ///
+        /// Senders wake it only in that case.
         var isAsleep = false
         var outstanding = 0
         var isClosing = false
@@ -94,9 +97,9 @@ final class DriverInbox: Sendable {
 
     private let state = Mutex(State())
     private let outstandingLimit: Int
-    /// Readable when there is something to take.
+    /// Becomes readable when there is work.
     ///
-    /// Closed together with the inbox, so that late callers never write to a reused number.
+    /// It is closed together with the inbox, so late callers never write to a reused descriptor.
     let wakeDescriptor: Int32
 
     init(outstandingLimit: Int) throws(ProbeError) {
@@ -114,7 +117,7 @@ final class DriverInbox: Sendable {
         if self.wakeDescriptor >= 0 { CLinux.close(self.wakeDescriptor) }
     }
 
-    /// Hands over a job, or says at once why it cannot be taken.
+    /// Submits a job, or returns the reason that it is refused.
     func submit(_ request: JobRequest) -> Refusal? {
         self.state.withLock { state in
             guard !state.isClosing else { return .shutDown }
@@ -132,7 +135,7 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Hands over a task that can go on; says whether there still is a driver.
+    /// Enqueues a task, and returns whether the driver is still running.
     func add(_ task: UnownedJob) -> Bool {
         self.state.withLock { state in
             guard !state.hasEnded else { return false }
@@ -142,7 +145,9 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Asks the driver to end everything; more calls change nothing.
+    /// Asks the driver to shut down.
+    ///
+    /// Further calls have no effect.
     func close() {
         self.state.withLock { state in
             guard !state.isClosing else { return }
@@ -164,7 +169,7 @@ final class DriverInbox: Sendable {
 
     // MARK: For the driver's thread
 
-    /// Takes what has come, and gives back the places of jobs that are finished.
+    /// Drains the inbox, and releases the slots of finished jobs.
     func take(finished: Int) -> Batch {
         self.state.withLock { state in
             state.outstanding -= finished
@@ -177,7 +182,9 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// Whether there is nothing to take; then whatever comes wakes the driver.
+    /// Returns whether the inbox is empty.
+    ///
+    /// If so, the next submission wakes the driver.
     func maySleep() -> Bool {
         self.state.withLock { state in
             state.isAsleep = state.commands.isEmpty && state.tasks.isEmpty && !state.isClosing
@@ -185,7 +192,7 @@ final class DriverInbox: Sendable {
         }
     }
 
-    /// - Returns: the tasks that have to go on elsewhere.
+    /// Marks the driver as stopped, and returns the tasks that must run elsewhere.
     func markEnded() -> [UnownedJob] {
         let (waiting, tasks) = self.state.withLock { state in
             state.hasEnded = true

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// First in, first out, without moving everything on each take.
+/// A first-in, first-out queue that does not shift its elements on each removal.
 struct FIFOQueue<Element> {
     private var elements: [Element?] = []
     private var head = 0
@@ -28,7 +28,7 @@ struct FIFOQueue<Element> {
         return element
     }
 
-    /// Drops what is no longer wanted, keeping the order of the rest.
+    /// Removes the matching elements and keeps the order of the rest.
     mutating func removeAll(where isUnwanted: (Element) -> Bool) {
         self.elements = self.elements[self.head...].filter { element in
             element.map { !isUnwanted($0) } ?? false

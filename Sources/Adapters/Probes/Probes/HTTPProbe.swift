@@ -1,15 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One plain HTTP GET over a prober's sockets: no TLS, no redirects, no connection kept.
+/// A plain HTTP GET over a prober's sockets, without TLS, redirects or keep-alive.
 ///
-/// Sent as HTTP/1.1 with `Connection: close`, so that the end of the connection is the end of the answer.
+/// It is sent as HTTP/1.1 with `Connection: close`, so the end of the connection marks the end of the response.
 package struct HTTPProbe: Hashable, Sendable {
     /// How a GET ended.
     package enum Answer: Hashable, Sendable {
-        /// The server answered, with whatever status.
+        /// The server responded, with any status.
         case answered(HTTPResponse)
-        /// Something answered, and it was not HTTP, or not whole.
+        /// The response was not HTTP, or was incomplete.
         case malformed(String)
         /// No answer; see ``SocketReply/Outcome`` for what that does and does not say about the target.
         case failed(SocketReply.Outcome)
@@ -80,8 +80,8 @@ package struct HTTPProbe: Hashable, Sendable {
                 )
             }
         case .timedOut(.reply), .reset:
-            // A server may ignore the wish to close, or close without reading everything. If the announced length is
-            // there, the answer is whole all the same; without one, nobody can know.
+            // A server may ignore `Connection: close`, or close without reading everything. The response is still
+            // complete if it has its announced length. Without a length, completeness is unknown.
             if let response = try? HTTPResponse(parsing: reply.bytes), response.isDelimited {
                 return .answered(response)
             }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What an HTTP server answered, read from the bytes of a closed connection.
+/// An HTTP response, parsed from the bytes of a closed connection.
 package struct HTTPResponse: Hashable, Sendable {
     package struct Field: Hashable, Sendable {
         package var name: String
@@ -13,7 +13,7 @@ package struct HTTPResponse: Hashable, Sendable {
         }
     }
 
-    /// Why bytes are not a whole HTTP response.
+    /// The reason that bytes are not a complete HTTP response.
     package enum Malformed: String, Error, Hashable, Sendable {
         case notHTTP = "the response does not start with an HTTP status line"
         case headersUnfinished = "the headers are incomplete"
@@ -28,7 +28,7 @@ package struct HTTPResponse: Hashable, Sendable {
 
     package var status: Int
     package var reason: String
-    /// In the order of the answer.
+    /// The headers in their original order.
     package var headers: [Field]
     package var body: [UInt8]
 

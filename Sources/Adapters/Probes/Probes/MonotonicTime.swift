@@ -3,11 +3,13 @@
 
 import CLinux
 
-/// A reading of the clock that only goes forward, in nanoseconds.
+/// A reading of the monotonic clock, in nanoseconds.
 ///
-/// The driver measures real waiting, so it reads the kernel's clock itself; nothing is decided on it beyond time-outs.
+/// The driver measures real waiting, so it reads the kernel's clock directly. Only timeouts depend on it.
 struct MonotonicTime: Hashable, Comparable, Sendable {
-    /// A longer time-out is cut to this; a probe that may wait a day is a mistake in a configuration.
+    /// The maximum timeout.
+    ///
+    /// A probe timeout of more than a day is a configuration error.
     static let longestTimeout: Duration = .seconds(86_400)
 
     var nanoseconds: UInt64

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why the probe layer itself could not work; never a statement about a target.
+/// A failure of the probe layer itself, which says nothing about any target.
 package struct ProbeError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Code: String, Hashable, Sendable {
         /// The kernel refused a descriptor or a thread.
@@ -19,7 +19,7 @@ package struct ProbeError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String { self.message }
 }
 
-/// A connection that did not carry the request or its answer.
+/// A connection failure during a request or its response.
 package struct SocketFailure: Error, Hashable, Sendable, CustomStringConvertible {
     package var outcome: SocketReply.Outcome
     /// The address and port as the caller wrote them.

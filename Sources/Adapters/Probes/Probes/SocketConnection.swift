@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One TCP connection for a protocol of requests and replies.
+/// One TCP connection for a request-reply protocol.
 ///
-/// Not copyable, and every call is `mutating`: so two requests cannot be interleaved by mistake, and the socket is closed
-/// when the value goes away. After any failure, a cancellation included, the connection is closed, since nobody knows how
-/// much of a request or reply went through; later calls fail without sending.
+/// The type is noncopyable and every call is `mutating`, so requests cannot be interleaved, and the socket closes when
+/// the value is destroyed. Any failure, including cancellation, closes the connection, because the amount of data
+/// transferred is unknown. Later calls fail without sending.
 package struct SocketConnection: ~Copyable {
     private let prober: SocketProber
     private let token: SocketToken
@@ -22,19 +22,21 @@ package struct SocketConnection: ~Copyable {
         self.prober.close(self.token)
     }
 
-    /// Hands the bytes to the kernel; that they arrive is only shown by an answer.
+    /// Passes the bytes to the kernel.
+    ///
+    /// Only a response proves that they arrived.
     package mutating func send(_ bytes: [UInt8], timeout: Duration) async throws(SocketFailure) {
         _ = try await self.perform(send: bytes, readLimit: 0, until: .connected, timeout: timeout)
     }
 
-    /// Reads exactly so many bytes.
+    /// Reads exactly `count` bytes.
     ///
-    /// A count that came from the peer must be checked by the caller first: it is what bounds the memory used.
+    /// The count bounds memory use, so the caller must validate a count that came from the peer.
     package mutating func receive(_ count: Int, timeout: Duration) async throws(SocketFailure) -> [UInt8] {
         try await self.perform(send: [], readLimit: count, until: .bytes(count), timeout: timeout)
     }
 
-    /// Sends a request and reads exactly so many bytes of its answer, in one turn of the driver.
+    /// Sends a request and reads an exact number of response bytes, as one driver job.
     package mutating func exchange(
         _ bytes: [UInt8],
         receiving count: Int,
@@ -43,7 +45,7 @@ package struct SocketConnection: ~Copyable {
         try await self.perform(send: bytes, readLimit: count, until: .bytes(count), timeout: timeout)
     }
 
-    /// Closes now instead of when the value goes away.
+    /// Closes the connection immediately.
     package consuming func close() {}
 
     private mutating func perform(

@@ -4,13 +4,15 @@
 import CLinux
 import SystemIO
 
-/// Drives every socket of a ``SocketProber`` on one thread.
+/// Drives all sockets of a ``SocketProber`` on one thread.
 ///
-/// Created on that thread and never leaves it, so it needs no locks; the ``DriverInbox`` is the only way in. Sockets are
-/// registered once, edge triggered: each event is followed by sending and receiving until the kernel has no more.
+/// It is confined to that thread and needs no locks; the ``DriverInbox`` is its only input. Sockets are registered
+/// once, edge-triggered, so after each event it sends and receives until the kernel would block.
 final class SocketDriver {
     private static let readChunk = 64 << 10
-    /// No socket has this token: places are counted from zero and never reach it.
+    /// The token of the wake-up descriptor.
+    ///
+    /// Socket slots count from zero and never reach it.
     private static let wakeToken = UInt64.max
 
     private let inbox: DriverInbox
@@ -54,7 +56,7 @@ final class SocketDriver {
             self.startLookups()
             self.startConnections()
             let now = MonotonicTime.now()
-            // A job that ended while being started has freed a place for the next one, which is reached by going round.
+            // A job that finished during startup has freed a slot, so loop again without sleeping.
             let isIdle = self.finishedSinceTake == 0 && self.inbox.maySleep()
             let wait = isIdle ? self.deadlines.first?.deadline.millisecondsAway(from: now) ?? -1 : 0
             self.poller.wait(into: &happened, milliseconds: wait)
@@ -80,7 +82,7 @@ final class SocketDriver {
 
     private func begin(_ job: SocketJob) {
         self.jobs[job.request.id] = job
-        // The cancellation may have overtaken the job on its way here.
+        // The job may have been cancelled before it reached the driver.
         guard !job.request.cancellation.isSet else { return self.finish(job, .cancelled) }
         self.deadlines.insert(job)
         switch job.request.place {
@@ -98,7 +100,7 @@ final class SocketDriver {
             job.socket = socket
             socket.job = job
             job.stage = .transferring
-            // What came while nobody waited for it told so then, and only once.
+            // Data that arrived while no job was waiting has already had its edge-triggered event.
             self.transfer(job, over: socket, hasInput: true, hasEnd: true)
         }
     }
@@ -158,7 +160,7 @@ final class SocketDriver {
         while self.sockets.openCount < self.limits.sockets, let job = self.waitingForSocket.popFirst() {
             if job.stage == .waiting { self.connect(job) }
         }
-        // Jobs that ran out of time while waiting stay in line until their turn; under a long stall they could pile up.
+        // Timed-out jobs stay in the queue until their turn, so they could pile up during a long stall.
         if self.waitingForSocket.count > 2 * max(64, self.jobs.count) {
             self.waitingForSocket.removeAll { $0.stage != .waiting }
         }
@@ -202,7 +204,7 @@ final class SocketDriver {
         if job.deadline != job.request.deadline { self.setDeadline(of: job, to: job.request.deadline) }
         if job.request.keepsSocket {
             var yes: Int32 = 1
-            // Requests are one write each; waiting for company would only delay them.
+            // Each request is a single write, so Nagle's algorithm would only delay it.
             unsafe setsockopt(
                 socket.descriptor,
                 Int32(IPPROTO_TCP),
@@ -228,7 +230,7 @@ final class SocketDriver {
         self.attemptFailed(job, Self.connectFailure(code), lacksIPv6: lacksIPv6)
     }
 
-    /// Goes on to the name's next address, or ends with the outcome that says least.
+    /// Tries the name's next address, or finishes with the least conclusive outcome.
     private func attemptFailed(_ job: SocketJob, _ outcome: SocketReply.Outcome, lacksIPv6: Bool = false) {
         let worst = job.outcomes.note(outcome, lacksIPv6: lacksIPv6)
         job.addresses.removeFirst()
@@ -258,7 +260,7 @@ final class SocketDriver {
             _ = unsafe eventfd_read(self.inbox.wakeDescriptor, &count)
             return
         }
-        // An event of a socket that an earlier event of the same batch closed finds nothing.
+        // An earlier event in this batch may have closed the socket.
         guard let socket = self.sockets[SocketToken(packed: event.tag)], let job = socket.job else { return }
         switch job.stage {
         case .connecting: self.connected(job, over: socket, event)
@@ -267,7 +269,9 @@ final class SocketDriver {
         }
     }
 
-    /// Sends what is left to send and reads what came; what comes later makes an edge of its own.
+    /// Sends the remaining bytes and reads the available ones.
+    ///
+    /// Later data triggers a new event.
     private func transfer(_ job: SocketJob, over socket: DriverSocket, hasInput: Bool, hasEnd: Bool) {
         guard self.sendRest(of: job, over: socket) else { return }
         let hasSentAll = job.sentCount == job.request.send.count
@@ -287,7 +291,7 @@ final class SocketDriver {
                     job.received.removeLast(job.received.count - job.request.readLimit)
                     return self.finish(job, .tooLong)
                 }
-                // Less than there was room for: it was all, and only the end can still be there.
+                // A short read has drained the socket, so only end of file can remain.
                 if count < min(Self.readChunk, wanted), !hasEnd { return }
             } else if count == 0 {
                 let isWhole = job.request.until == .end && hasSentAll
@@ -319,7 +323,9 @@ final class SocketDriver {
         return true
     }
 
-    /// How much may be read now, one byte more than the limit so that too much is noticed; `nil` once enough has come.
+    /// Returns the number of bytes to read next, or `nil` if the job has enough.
+    ///
+    /// It allows one byte over the limit to detect an oversized reply.
     private static func bytesWanted(by job: SocketJob) -> Int? {
         switch job.request.until {
         case .end, .connected: return job.request.readLimit - job.received.count + 1
@@ -367,7 +373,7 @@ final class SocketDriver {
         for task in self.inbox.markEnded() { self.executor.runElsewhere(task) }
     }
 
-    // MARK: What an error number means
+    // MARK: Error numbers
 
     private static func connectFailure(_ code: Int32) -> SocketReply.Outcome {
         switch code {

@@ -1,22 +1,24 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One question to one TCP port: connect, send, read until enough has come, close.
+/// One exchange with a TCP port: connect, send, read until the end condition, and close.
 package struct SocketExchange: Hashable, Sendable {
-    /// When the answer is long enough.
+    /// The condition that completes the exchange.
     package enum End: Hashable, Sendable {
         /// The peer closed its side.
         case end
-        /// The connection stands and everything to send was handed to the kernel; nothing is read.
+        /// The connection is established and all bytes were passed to the kernel.
+        ///
+        /// Nothing is read.
         case connected
         /// Exactly this many bytes arrived; bytes beyond them are left unread.
         case bytes(Int)
     }
 
-    /// The most bytes read unless the request says otherwise: fifty times the longest `mntr`.
+    /// The default read limit, which is fifty times the longest `mntr` output.
     package static let defaultReadLimit = 1 << 20
 
-    /// A longer limit is cut to this.
+    /// The maximum read limit.
     package static let largestReadLimit = 1 << 30
 
     /// A numeric IPv4 or IPv6 address, or a name.
@@ -25,7 +27,7 @@ package struct SocketExchange: Hashable, Sendable {
     package var send: [UInt8]
     package var readLimit: Int
     package var until: End
-    /// Covers everything from the call to the reply, the wait for a free socket included.
+    /// The total timeout, including the wait for a free socket.
     package var timeout: Duration
 
     package init(
@@ -45,9 +47,9 @@ package struct SocketExchange: Hashable, Sendable {
     }
 }
 
-/// What became of an exchange.
+/// The result of an exchange.
 ///
-/// An unhealthy target is a reply, not an error, so nothing here is thrown.
+/// An unhealthy target is a result and not an error, so nothing is thrown.
 package struct SocketReply: Hashable, Sendable {
     /// How the exchange ended.
     ///
@@ -59,23 +61,27 @@ package struct SocketReply: Hashable, Sendable {
         case refused
         /// No answer within the time allowed.
         case timedOut(phase: Phase)
-        /// The network could not carry the question; the text is the kernel's word for why.
+        /// The network failed, with the kernel's reason.
         case unreachable(String)
         /// The peer broke the connection instead of closing it.
         case reset
         /// The peer closed before the promised number of bytes, or before everything was sent.
         case endedEarly
-        /// More came than the read limit allows; what was read up to there is kept.
+        /// The reply exceeded the read limit.
+        ///
+        /// The bytes up to the limit are kept.
         case tooLong
         /// The name service says that the name does not exist.
         case nameNotFound
         /// The calling task was cancelled.
         case cancelled
-        /// Nothing was sent, for a reason on our own side, which the text gives together with the cure.
+        /// Nothing was sent because of a local problem.
+        ///
+        /// The text gives the reason and the fix.
         case notTried(String)
     }
 
-    /// What was being waited for when the time ran out.
+    /// The phase in which the timeout occurred.
     package enum Phase: String, Hashable, Sendable {
         case lookup
         case connect
@@ -83,7 +89,7 @@ package struct SocketReply: Hashable, Sendable {
     }
 
     package var outcome: Outcome
-    /// What was read, also when the exchange failed halfway.
+    /// The bytes that were read, even if the exchange failed partway.
     package var bytes: [UInt8]
     /// From the first packet to the established connection, or `nil` if there never was one.
     package var connectDuration: Duration?

@@ -3,7 +3,7 @@
 
 import SystemIO
 
-/// A job as the driver sees it; touched by the driver's thread alone.
+/// The driver's state for one job, accessed only on the driver's thread.
 ///
 /// ```
 ///   lookingUp ──▶ waiting ──▶ connecting ──▶ transferring ──▶ finished
@@ -11,12 +11,12 @@ import SystemIO
 ///                    └─────────────┘
 /// ```
 ///
-/// Every state can also be left for `finished` by the deadline, a cancellation or the driver's end. A job on a socket
-/// that is already open starts in `transferring`.
+/// The deadline, a cancellation or the driver's shutdown moves any state to `finished`. A job on an open socket starts
+/// in `transferring`.
 final class SocketJob: HasDeadline {
     enum Stage {
         case lookingUp
-        /// For a place among the open sockets.
+        /// Waiting for a socket slot.
         case waiting
         case connecting
         case transferring
@@ -54,7 +54,7 @@ final class DriverSocket {
     }
 }
 
-/// The open sockets by place, each place with a generation.
+/// The open sockets by slot, each slot with a generation.
 struct SocketTable {
     private struct Place {
         var generation: UInt32 = 0

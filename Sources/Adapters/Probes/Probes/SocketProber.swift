@@ -4,19 +4,23 @@
 import Synchronization
 import SystemIO
 
-/// Asks many TCP ports at once from one thread.
+/// Probes many TCP ports concurrently from one thread.
 ///
-/// ``shutdown()`` ends the thread; letting go of the last reference does too, without waiting.
+/// ``shutdown()`` stops the thread. So does releasing the last reference, without waiting.
 package final class SocketProber: Sendable {
-    /// How much is done at a time; what goes beyond waits its turn, first come first served.
+    /// The concurrency limits.
+    ///
+    /// Further work is queued in FIFO order.
     package struct Limits: Hashable, Sendable {
         /// Open sockets, kept connections included.
         ///
         /// Stay well below the open-file limit of the process, which is often 1,024.
         package var sockets: Int
-        /// Calls under way or in line; more are answered with `notTried` at once.
+        /// The maximum number of active and queued calls.
+        ///
+        /// Further ones immediately return `notTried`.
         package var outstanding: Int
-        /// Threads that may be inside the system's resolver at a time.
+        /// The maximum number of threads in the system's resolver.
         package var lookups: Int
 
         package init(sockets: Int = 512, outstanding: Int = 16_384, lookups: Int = 4) {
@@ -30,7 +34,7 @@ package final class SocketProber: Sendable {
     private let inbox: DriverInbox
     private let limits: Limits
     private let nextID = Atomic<UInt64>(0)
-    /// Runs tasks on the prober's own thread: for those that ask and wait, and never block or calculate for long.
+    /// An executor on the prober's thread, for tasks that never block or compute for long.
     package let executor: any TaskExecutor
 
     /// Starts the thread.
@@ -55,13 +59,15 @@ package final class SocketProber: Sendable {
         self.inbox.close()
     }
 
-    /// Answers every call under way with `notTried`, closes every socket and waits for that.
+    /// Completes all active calls with `notTried`, closes all sockets, and waits until that is done.
     package func shutdown() async {
         self.inbox.close()
         await self.inbox.waitForEnd()
     }
 
-    /// Asks once; never throws, and returns by the request's time-out.
+    /// Performs one exchange.
+    ///
+    /// It never throws, and returns within the request's timeout.
     package func exchange(_ request: SocketExchange) async -> SocketReply {
         await self.perform(request, at: nil, keepsSocket: false).reply
     }

@@ -5,17 +5,21 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// Stands in for the agent towards libssh, which waits for an agent's answers on our one thread.
+/// A proxy for the ssh-agent, because libssh would block our only thread while waiting for the real one.
 ///
-/// The answers lie in the socket before libssh asks, so it never waits. They list one key and its certificates, and refuse to
-/// sign; what libssh wanted signed is read back, signed by the real agent on another thread, and at the second attempt the
-/// signature lies there. Any other question than these two is an error.
+/// The replies are written to the socket before libssh asks, so it never waits. They list one key and its certificates,
+/// and refuse to sign. The sign request is then read back and sent to the real agent on another thread, and the second
+/// attempt finds the signature. Any other request is an error.
 final class AgentProxy {
-    /// What libssh offers, in order; only the accepted one once the server has chosen.
+    /// The identities that libssh offers, in order.
+    ///
+    /// Only the accepted one remains once the server has chosen.
     private var identities: [[UInt8]]
     private let ours: OwnedDescriptor
 
-    /// `give` hands an end to libssh, which closes it with its session; `nil` if there are no descriptors left, or it is not taken.
+    /// Creates a proxy and passes one socket end to `give`, for libssh to close with its session.
+    ///
+    /// Fails if no descriptors are left or `give` refuses.
     init?(_ identities: [[UInt8]], give: (CInt) -> Bool) {
         self.identities = identities
         var ends: [CInt] = [-1, -1]
@@ -29,7 +33,7 @@ final class AgentProxy {
         self.layOut(answer: [SSHAgent.Message.failure])
     }
 
-    /// Lays the answers for one attempt in the socket.
+    /// Writes the replies for one attempt to the socket.
     func layOut(answer: [UInt8]) {
         let keys = self.identities.flatMap { WireReader.string($0) + WireReader.string(Array("selfheal".utf8)) }
         let identities = [SSHAgent.Message.identities] + WireReader.number(self.identities.count) + keys
@@ -39,7 +43,7 @@ final class AgentProxy {
         }
     }
 
-    /// What libssh wants signed, if the one thing it asked for since the last look is a signature by our key.
+    /// Returns libssh's sign request, if a signature by our key is all that it has requested since the last call.
     func takeSignRequest() -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: 65_536)
         let count = unsafe bytes.withUnsafeMutableBytes { buffer in

@@ -4,22 +4,23 @@
 internal import CLibssh
 import RunVocabulary
 
-/// Our half of a key pair, in libssh's hands.
+/// A private key held by libssh.
 ///
-/// `@unchecked Sendable`: libssh keys have no state of their own after import, and its documentation asks
-/// only that one object is not used by two threads at once. The key is made on one thread, published through
-/// a lock, and afterwards read by the driver's thread alone.
+/// It is `@unchecked Sendable` because libssh keys are immutable after import and only forbid concurrent use. The key
+/// is created on one thread, published through a lock, and then read only by the driver's thread.
 @safe final class PrivateKey: @unchecked Sendable {
     let pointer: ssh_key
 
-    /// `text` is a key file's content with a zero byte after it; `nil` if it is no key, or the passphrase is wrong.
+    /// Imports a key from a file's contents, followed by a zero byte.
+    ///
+    /// Fails if it is not a key or the passphrase is wrong.
     init?(_ text: [UInt8], _ passphrase: SSHPassphrase?) {
         LibraryGate.enter()
         defer { LibraryGate.leave() }
         var key: ssh_key?
         let status = unsafe text.withUnsafeBufferPointer { bytes in
             let start = unsafe UnsafeRawPointer(bytes.baseAddress)?.assumingMemoryBound(to: CChar.self)
-            // Without a callback of ours OpenSSL would ask for the passphrase on the terminal, and wait.
+            // Without our callback, OpenSSL would prompt for the passphrase on the terminal and block.
             return unsafe ssh_pki_import_privkey_base64(
                 start,
                 passphrase?.text,

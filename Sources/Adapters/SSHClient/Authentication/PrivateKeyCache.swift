@@ -6,16 +6,18 @@ internal import Glibc
 internal import Synchronization
 import SystemIO
 
-/// Reads private keys, and keeps each until its file changes.
+/// Loads private keys, and caches each until its file changes.
 ///
-/// Keeping them matters for keys with a passphrase, whose decryption is slow on purpose.
+/// The cache matters for keys with a passphrase, whose decryption is deliberately slow.
 final class PrivateKeyCache: Sendable {
-    /// How many keys are kept; the cabinet is emptied when it is full.
+    /// The maximum number of cached keys.
+    ///
+    /// The cache is cleared when it is full.
     private static let keyLimit = 64
-    /// The largest file that is taken for a key.
+    /// The maximum size of a key file.
     private static let byteLimit = 64 * 1_024
 
-    /// What a file looked like when its key was read.
+    /// The file's metadata when its key was read.
     private struct FileStamp: Hashable {
         let device: UInt
         let inode: UInt
@@ -64,7 +66,7 @@ final class PrivateKeyCache: Sendable {
         guard unsafe fstat(file.number, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             throw Self.unreadable(path, host, "is not a file")
         }
-        // Like ssh itself, with one addition: a key that everybody can read is refused whoever owns it.
+        // Apply OpenSSH's permission check, but also refuse a world-readable key regardless of its owner.
         let isExposed = status.st_uid == geteuid() ? status.st_mode & 0o077 != 0 : status.st_mode & 0o007 != 0
         guard !isExposed else {
             throw Self.unreadable(path, host, "is readable by other users; run 'chmod 600 \(path)'")
@@ -85,7 +87,7 @@ final class PrivateKeyCache: Sendable {
         _ certificate: SSHCertificate?,
         _ host: SSHHost
     ) throws(SSHError) -> [PrivateKey] {
-        // One byte more than the limit tells a file that is too long; another ends the text.
+        // One extra byte detects an oversized file, and another terminates the text.
         var text = [UInt8](repeating: 0, count: Self.byteLimit + 2)
         defer {
             unsafe text.withUnsafeMutableBytes { bytes in

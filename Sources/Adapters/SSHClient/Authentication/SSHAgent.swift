@@ -5,12 +5,12 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// Speaks to an ssh-agent: asks which keys it has, and for signatures by the one key that was named.
+/// An ssh-agent client that lists keys and requests signatures from the one configured key.
 ///
-/// Blocks, for as long as the agent may take to ask its owner; so it is used on threads that may wait. The agent is never
+/// Its calls block while the agent prompts its owner, so use it only on threads that may wait. The agent is never
 /// forwarded to a host.
 struct SSHAgent: Sendable {
-    /// How long an agent may take, which is as long as its owner may take to confirm.
+    /// The agent's timeout in seconds, which includes its owner's confirmation.
     private static let patience = 30
     private static let messageLimit = 256 * 1_024
 
@@ -47,7 +47,7 @@ struct SSHAgent: Sendable {
         return (hasKey, certificates)
     }
 
-    /// Passes a request on and returns the answer, both without their lengths.
+    /// Sends a request and returns the reply, both without their length prefixes.
     func ask(_ request: [UInt8]) throws(Failure) -> [UInt8] {
         let socket = OwnedDescriptor(
             number: socket(AF_UNIX, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
@@ -114,7 +114,7 @@ struct SSHAgent: Sendable {
     }
 }
 
-/// SSH's wire format: numbers of four bytes, and strings with their length in front.
+/// Reads SSH's wire format: four-byte numbers and length-prefixed strings.
 struct WireReader {
     private var rest: ArraySlice<UInt8>
 

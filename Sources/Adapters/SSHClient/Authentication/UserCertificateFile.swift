@@ -5,14 +5,14 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// The certificate that lies beside a private key as `KEY-cert.pub`.
+/// The certificate next to a private key, in `KEY-cert.pub`.
 ///
-/// As in OpenSSH, a file that cannot be used does not keep the key itself from being offered.
+/// As in OpenSSH, the key is still offered if this file is unusable.
 struct UserCertificateFile {
     private static let byteLimit = 2 * SSHCertificate.byteLimit
 
     private(set) var certificate: SSHCertificate?
-    /// What to check if the server refuses the login; `nil` if there is no such file.
+    /// A hint to show if the server refuses the login, or `nil` if there is no such file.
     private(set) var advice: String?
 
     init(besideKey keyPath: String) {
@@ -33,7 +33,7 @@ struct UserCertificateFile {
 }
 
 extension SSHCertificate {
-    /// The likely reason why a server refused this user certificate.
+    /// Returns the likely reason that a server refused this user certificate.
     func advice(naming name: String) -> String {
         if let problem = self.validityProblem(at: HostCertificateCheck.now) {
             return "\(name) \(problem); renew it"

@@ -4,7 +4,7 @@
 internal import CLinux
 internal import Glibc
 
-/// A moment on the clock that never jumps and goes on while the machine sleeps.
+/// A reading of the monotonic clock that includes time spent in suspend.
 struct BootTime: Comparable, Sendable {
     var nanoseconds: UInt64
 
@@ -18,7 +18,7 @@ struct BootTime: Comparable, Sendable {
         left.nanoseconds < right.nanoseconds
     }
 
-    /// Later by `duration`; a negative one counts as zero and an absurd one as a hundred years.
+    /// Adds a duration, clamped to between zero and a hundred years.
     static func + (moment: BootTime, duration: Duration) -> BootTime {
         BootTime(nanoseconds: moment.nanoseconds + duration.clampedNanoseconds)
     }

@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Something that wants to be woken at a time that it may change its mind about.
+/// An object with a wake-up time that can change.
 protocol Sleeper: AnyObject {
-    /// When to wake it, or `nil`; the queue reads this again before it wakes anybody.
+    /// The wake-up time, or `nil`.
+    ///
+    /// The queue reads it again before waking the object.
     var wakeAt: BootTime? { get }
 
     func wake(now: BootTime)
@@ -11,9 +13,8 @@ protocol Sleeper: AnyObject {
 
 /// A binary heap of wake-up times.
 ///
-/// Entries are never removed when a sleeper changes its mind: the sleeper's own `wakeAt` is what counts,
-/// and an entry that no longer fits is dropped when it comes up. ``rebuild(from:)`` keeps the heap from
-/// filling with such entries.
+/// Entries are not removed when a wake-up time changes. The sleeper's own `wakeAt` is authoritative, and stale entries
+/// are dropped when they come due. ``rebuild(from:)`` keeps them from accumulating.
 struct DeadlineQueue {
     typealias SleeperID = UInt64
 
@@ -38,7 +39,7 @@ struct DeadlineQueue {
         }
     }
 
-    /// Takes out the earliest entry if its time has come.
+    /// Removes and returns the earliest entry if it is due.
     mutating func popDue(now: BootTime) -> SleeperID? {
         guard let first = self.heap.first, first.moment <= now else { return nil }
         let last = self.heap.removeLast()

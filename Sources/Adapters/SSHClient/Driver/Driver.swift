@@ -3,11 +3,11 @@
 
 import SystemIO
 
-/// The one thread that all connections live on.
+/// The single thread that runs all connections.
 ///
-/// It sleeps until a socket is ready, a letter has come, or a time is up; then it does what can be done
-/// without blocking. Whatever an event changes is settled afterwards, at the end of the turn, so no handler
-/// finds the lists that it walks through changed by another.
+/// It sleeps until a socket is ready, a message arrives or a timer expires, and then does all the work that does not
+/// block. The consequences of events are applied at the end of the turn, so no handler sees its lists change during
+/// iteration.
 final class Driver {
     let configuration: SSHClient.Configuration
     let mailbox: Mailbox
@@ -20,7 +20,7 @@ final class Driver {
 
     private struct Registration {
         let sleeper: any Sleeper
-        /// The earliest entry that the queue holds for it.
+        /// The time of its earliest entry in the queue.
         var queued: BootTime?
     }
 
@@ -49,7 +49,9 @@ final class Driver {
         self.poller.add(timer.descriptor, for: .read, tag: Self.timerTag)
     }
 
-    /// To be called inside the ``LibraryGate``.
+    /// Runs the loop.
+    ///
+    /// Call it inside the ``LibraryGate``.
     func run() {
         var ready: [Poller.Event] = []
         var armed: BootTime?
@@ -82,7 +84,7 @@ final class Driver {
         self.mailbox.ended()
     }
 
-    // MARK: Mail
+    // MARK: Messages
 
     private func readMail() {
         for letter in self.mailbox.takeAll() {
@@ -106,7 +108,7 @@ final class Driver {
         self.commands[ObjectIdentifier(request.ticket)] = command
         self.register(command, command.id)
         self.schedule(command.id)
-        // A caller may be cancelled before its letter arrives.
+        // A caller may be cancelled before its message arrives.
         guard !request.ticket.isCancelled else {
             self.cancel(request.ticket)
             return
@@ -175,13 +177,13 @@ final class Driver {
         self.sessionsToSettle.append(session)
     }
 
-    /// Has a session settled once more, after others have had their turn.
+    /// Schedules a session to be settled again after the others have had their turn.
     func revisit(_ session: Session) {
         self.sessionsToRevisit.append(session)
     }
 
     private func settleAll() {
-        // Each round uses up waiting commands, free places or connections, and all three are limited.
+        // This terminates, because each round consumes waiting commands, free channels or connections.
         while !self.isEnding {
             if let pool = self.poolsToAssign.popLast() {
                 pool.isToBeAssigned = false
@@ -195,7 +197,7 @@ final class Driver {
         }
     }
 
-    // MARK: Registers
+    // MARK: Registration
 
     func newID() -> UInt64 {
         self.lastID += 1
@@ -231,7 +233,7 @@ final class Driver {
     }
 
     func dropIfUnused(_ pool: HostPool) {
-        // A way that ends late still knows a pool that was dropped, whose host may have a new one by now.
+        // A tunnel that ends late may refer to a dropped pool, and its host may have a new pool by now.
         guard pool.isUnused, self.pools[pool.host] === pool else { return }
         self.pools[pool.host] = nil
         self.sleepers[pool.id] = nil
@@ -239,13 +241,13 @@ final class Driver {
 
     // MARK: Time
 
-    /// Entries for those that are gone may outnumber the others by this before the queue is built anew.
+    /// The ratio of stale to live entries at which the queue is rebuilt.
     private static let staleFactor = 4
 
-    /// Makes sure that a sleeper is woken when it wants to be.
+    /// Ensures that a sleeper is woken at its current wake-up time.
     func schedule(_ id: DeadlineQueue.SleeperID) {
         guard let registration = self.sleepers[id], let moment = registration.sleeper.wakeAt else { return }
-        // An earlier entry will ask again.
+        // An earlier entry will reschedule it.
         if let queued = registration.queued, queued <= moment {
             return
         }

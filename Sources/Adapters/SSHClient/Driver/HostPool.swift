@@ -1,18 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The connections to one host, and the commands that wait for a place on one.
+/// The connections to one host, and the commands that wait for a channel.
 ///
-/// Lives on the driver's thread. It decides when to connect, which connection a command gets, and what a
-/// failure to connect means for those who wait.
+/// It is confined to the driver's thread. It decides when to connect, which connection a command gets, and how a failed
+/// connection affects waiting commands.
 final class HostPool: Sleeper {
-    /// How often a connection that is dropped before it is of use is tried again.
+    /// The number of attempts for a connection that is dropped before it opens.
     ///
     /// sshd drops connections at random when many are made at once.
     static let connectAttempts = 5
-    /// How often a command may be turned away for want of a channel.
+    /// The number of times that a command may be refused a channel.
     static let refusalLimit = 8
-    /// How long addresses and key are good for.
+    /// How long resolved addresses and loaded keys are reused.
     static let preparationAge = Duration.seconds(2)
 
     private enum Preparation {
@@ -25,15 +25,15 @@ final class HostPool: Sleeper {
     let host: SSHHost
     private unowned let driver: Driver
     private var waiting: [Command] = []
-    /// Ways to hosts behind this one.
+    /// The pending tunnels to hosts behind this one.
     private var waitingWays: [Tunnel] = []
     private(set) var sessions: [Session] = []
-    /// Kept for the driver.
+    /// Bookkeeping for the driver.
     var isToBeAssigned = false
-    /// How many commands one connection to this host takes, as far as we know.
+    /// The number of commands that one connection to this host is known to allow.
     private(set) var channelsPerSession: Int
     private var preparation = Preparation.none
-    /// Until when we wait for the preparation.
+    /// The deadline of the current preparation.
     private var preparationDeadline: BootTime?
     private var failedConnects = 0
     private var noConnectBefore: BootTime?
@@ -69,7 +69,7 @@ final class HostPool: Sleeper {
         self.driver.assignLater(self)
     }
 
-    /// Puts a command that lost its place back to the front, since it has waited longest.
+    /// Requeues a command that lost its channel at the front, because it has waited longest.
     func putBack(_ command: Command) {
         command.session = nil
         self.waiting.insert(command, at: 0)
@@ -81,13 +81,13 @@ final class HostPool: Sleeper {
     }
 
     func timeIsUp(for command: Command) {
-        // With no connection underway there are some, and all are full.
+        // If no connection is being made, all existing ones are full.
         let phase = self.sessions.compactMap(\.phase).first ?? (self.isPreparing ? .resolve : .queue)
         self.withdraw(command)
         command.failByTime(in: phase)
     }
 
-    /// Gives waiting commands to connections, and makes connections for those that remain.
+    /// Assigns waiting commands to connections, and opens connections for the rest.
     func assign() {
         while let tunnel = self.waitingWays.first, let session = self.sessions.first(where: { $0.freeWays > 0 }) {
             self.waitingWays.removeFirst()
@@ -164,33 +164,35 @@ final class HostPool: Sleeper {
         session.begin()
     }
 
-    /// The server would open no more channels than these on one connection.
+    /// Records the server's channel limit per connection.
     func learn(channelsPerSession count: Int) {
         self.channelsPerSession = max(1, min(self.channelsPerSession, count))
     }
 
-    /// The connection can take commands.
+    /// Handles a connection that is ready for commands.
     func sessionOpened(_ session: Session) {
         self.failedConnects = 0
         self.driver.assignLater(self)
     }
 
-    /// The connection is gone; `failure` says why if it never was of use.
+    /// Handles a closed connection.
+    ///
+    /// `failure` is set if it never opened.
     func sessionEnded(_ session: Session, _ failure: Session.Failure?) {
         self.sessions.removeAll { $0 === session }
         self.driver.assignLater(self)
         guard let failure else { return }
         let now = BootTime.now()
-        // Those that fail together count as one failure.
+        // Simultaneous failures count as one.
         if now >= self.noConnectBefore ?? now {
             self.failedConnects += 1
         }
         if failure.isWorthRepeating, self.failedConnects < Self.connectAttempts {
-            // Staggered by the connection's number, so that those which were dropped together return apart.
+            // Stagger by connection id, so that connections that were dropped together do not retry together.
             let spread = Int(session.id % 8) * 15
             self.noConnectBefore = now + .milliseconds(100 << (self.failedConnects - 1) + spread)
         } else if self.sessions.contains(where: { !$0.isConnecting }) {
-            // There is a way to the host, only not a further one.
+            // The host is reachable, and only an additional connection failed.
             self.noConnectBefore = now + .seconds(1)
         } else {
             self.failedConnects = 0
@@ -211,7 +213,7 @@ final class HostPool: Sleeper {
         }
     }
 
-    /// Ends everything, with what each command is to be told.
+    /// Closes all connections, and fails each command with `error`.
     func shutDown(_ error: SSHError) {
         self.giveUp(error)
         for session in self.sessions {
@@ -230,7 +232,7 @@ final class HostPool: Sleeper {
 
     func wake(now: BootTime) {
         if let deadline = self.preparationDeadline, deadline <= now {
-            // The thread that waits for the resolver goes on; whatever it brings is for those who come later.
+            // The resolver thread continues, and its result is used by later commands.
             self.preparationDeadline = nil
             self.driver.assignLater(self)
             let limit = self.host.connectTimeout.inSeconds

@@ -5,11 +5,11 @@ internal import CLibssh
 internal import Glibc
 internal import Synchronization
 
-/// Keeps threads out of libssh once the process ends.
+/// Keeps threads out of libssh once the process is exiting.
 ///
-/// `exit` takes apart what libssh and the library below it share, while threads that nobody has ended run on into it. So each of ours
-/// enters here before it calls libssh, and leaves before it waits for anything. Who comes when the process ends already stays outside
-/// for good.
+/// `exit` tears down the global state of libssh and its crypto library while other threads may still run. Each of our
+/// threads therefore enters this gate before calling libssh, and leaves it before waiting. A thread that arrives during
+/// exit blocks forever.
 enum LibraryGate {
     private struct State {
         var inside = 0
@@ -17,18 +17,20 @@ enum LibraryGate {
     }
 
     private static let state = Mutex(State())
-    /// How long the process waits for those inside.
+    /// How long `exit` waits for the threads inside.
     ///
-    /// They never block, so it is a few milliseconds; only the work on a key's passphrase is longer.
+    /// They never block, so it usually takes milliseconds. Only decrypting a key with a passphrase takes longer.
     private static let patienceMilliseconds = 5_000
 
-    /// Has `exit` close the gate; to be called before libssh is used, by as many as like.
+    /// Registers the exit handler.
+    ///
+    /// Call it before using libssh. Repeated calls are harmless.
     static func prepare() {
         self.closesAtExit
     }
 
     private static let closesAtExit: Void = {
-        // What is registered last is called first. A random byte makes sure that the libraries have registered theirs.
+        // Exit handlers run in reverse order. Requesting a random byte makes the libraries register theirs first.
         var byte: UInt8 = 0
         ssh_init()
         unsafe ssh_get_random(&byte, 1, 0)
@@ -47,7 +49,7 @@ enum LibraryGate {
         self.state.withLock { $0.inside -= 1 }
     }
 
-    /// For what may just as well be left undone at the end of a process.
+    /// Runs `body` unless the process is exiting, for cleanup that may then be skipped.
     static func ifOpen(_ body: () -> Void) {
         if self.enterIfOpen() {
             body()

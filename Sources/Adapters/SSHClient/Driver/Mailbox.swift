@@ -6,26 +6,28 @@ internal import Glibc
 internal import Synchronization
 import SystemIO
 
-/// What other threads tell the driver.
+/// A message from another thread to the driver.
 enum DriverMessage: Sendable {
     case run(CommandRequest)
     case cancel(CommandTicket)
     case prepared(SSHHost, Result<PreparedHost, SSHError>)
-    /// What an agent answered to the connection of that number.
+    /// An agent's reply for the connection with this id.
     case signed(UInt64, Result<[UInt8], SSHAgent.Failure>)
     case shutDown
 }
 
-/// The driver's letter box: any thread posts, the driver alone empties it.
+/// The driver's message queue.
 ///
-/// Commands in it are limited by ``SSHClient/Configuration/commandLimit``; of the other letters there can be no
-/// more than one for each command or host.
+/// Any thread can post, and only the driver drains it.
+///
+/// Commands are limited by ``SSHClient/Configuration/commandLimit``. Other messages are limited to one per command or
+/// host.
 final class Mailbox: Sendable {
     private struct State {
         var letters: [DriverMessage] = []
         var isClosed = false
         var unfinishedCommands = 0
-        /// Resumed once the driver has let go of everything.
+        /// The continuations to resume once the driver has shut down.
         var awaitingEnd: [CheckedContinuation<Void, Never>] = []
         var hasEnded = false
         var counters = SSHCounters()
@@ -45,7 +47,7 @@ final class Mailbox: Sendable {
         self.event = event
     }
 
-    /// Readable while there is a letter.
+    /// A descriptor that is readable while there are messages.
     var descriptor: CInt { self.event.number }
 
     func submit(_ request: CommandRequest, limit: Int) -> Refusal? {
@@ -73,7 +75,7 @@ final class Mailbox: Sendable {
         }
     }
 
-    /// Asks the driver to end; nothing is accepted any more.
+    /// Asks the driver to shut down, and refuses further messages.
     func close() {
         let isFirst = self.state.withLock { state in
             guard !state.isClosed else { return false }
@@ -102,7 +104,7 @@ final class Mailbox: Sendable {
 
     var counters: SSHCounters { self.state.withLock { $0.counters } }
 
-    // What follows is for the driver.
+    // Only the driver calls the following methods.
 
     func takeAll() -> [DriverMessage] {
         var rings: UInt64 = 0

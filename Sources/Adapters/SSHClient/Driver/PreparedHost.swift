@@ -4,7 +4,7 @@
 internal import Synchronization
 import SystemIO
 
-/// What we prove ourselves with, ready for use.
+/// Loaded credentials for authentication.
 enum Credential: Sendable {
     /// Offered in order: the key with its certificate, if it has one, then the key alone.
     case keys([PrivateKey])
@@ -12,23 +12,25 @@ enum Credential: Sendable {
     case agent(SSHAgent, identities: [[UInt8]])
 }
 
-/// What connecting to a host needs and may block: its addresses, its keys and ours.
+/// The data for connecting to a host that may block to obtain: its addresses, its host keys and our credentials.
 struct PreparedHost: Sendable {
-    /// None for a host behind a jump host, which resolves the name itself.
+    /// Empty for a host behind a jump host, which resolves the name itself.
     let addresses: [SocketAddress]
     let pins: HostKeyPins
     let proof: Credential
-    /// What to check if the server refuses a key that has a certificate.
+    /// A hint to show if the server refuses a key that has a certificate.
     let certificateAdvice: String?
 }
 
-/// Resolves names and reads key files on threads of its own, so that neither the driver nor Swift's
-/// cooperative pool waits for a name server or a disk.
+/// Resolves names and reads key files on separate threads, so that neither the driver nor Swift's cooperative pool
+/// blocks.
 ///
-/// Threads exist only while there is work. The driver asks at most once per host at a time, so a name
-/// that does not resolve holds one thread.
+/// Threads exist only while there is work. Each host has at most one request at a time, so an unresolvable name holds
+/// only one thread.
 final class BlockingWorkPool: Sendable {
-    /// How many hosts may be in preparation at once; the others wait, within their own time limits.
+    /// The maximum number of hosts prepared at once.
+    ///
+    /// Others wait, subject to their own timeouts.
     static let threadLimit = 16
     /// How many of an agent's certificates are offered; sshd disconnects after six attempts.
     private static let certificateLimit = 3
@@ -47,7 +49,7 @@ final class BlockingWorkPool: Sendable {
         self.mailbox = mailbox
     }
 
-    /// The answer comes by mail.
+    /// Prepares a host, and posts the result to the driver's mailbox.
     func prepare(_ host: SSHHost) {
         let needsThread = self.state.withLock { state in
             state.waiting.append(host)
@@ -57,13 +59,15 @@ final class BlockingWorkPool: Sendable {
         }
         guard needsThread else { return }
         guard BackgroundThread.start(name: "ssh.prepare", { self.work() }) else {
-            // Without a thread the work has to be done somewhere, and late is better than never.
+            // If no thread can be started, do the work here.
             self.work()
             return
         }
     }
 
-    /// Has the agent sign, on a thread of its own because its owner may be asked first; the answer comes by mail.
+    /// Asks the agent to sign, and posts the result to the driver's mailbox.
+    ///
+    /// It uses its own thread, because the agent may prompt its owner.
     func sign(_ request: [UInt8], with agent: SSHAgent, for session: UInt64) {
         let work: @Sendable () -> Void = {
             let answer = Result { () throws(SSHAgent.Failure) in try agent.ask(request) }
@@ -118,7 +122,7 @@ final class BlockingWorkPool: Sendable {
 
     private func answer(for host: SSHHost) -> Result<PreparedHost, SSHError> {
         Result { () throws(SSHError) in
-            // The name first: it is the first thing that one wants to know of a host that cannot be reached.
+            // Resolve the name first, because that is the most useful error for an unreachable host.
             let addresses = host.jumps.isEmpty ? try host.resolve() : []
             let pins = try self.knownHosts.pins(for: host)
             let (proof, advice) = try self.proof(for: host)

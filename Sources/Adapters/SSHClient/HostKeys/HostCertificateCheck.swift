@@ -3,7 +3,7 @@
 
 internal import Glibc
 
-/// Decides whether a certificate vouches for a host, by the rules of OpenSSH.
+/// Validates a host certificate by OpenSSH's rules.
 enum HostCertificateCheck {
     /// Seconds since 1970.
     static var now: UInt64 { UInt64(clamping: time(nil)) }

@@ -4,9 +4,9 @@
 internal import CLibssh
 import RunVocabulary
 
-/// Judges the key that a server has proved to hold.
+/// Checks a server's host key against the pinned keys.
 enum HostKeyCheck {
-    /// `nil` if the key is one of the pinned ones, byte for byte.
+    /// Returns `nil` if the key exactly matches a pinned one.
     static func refusal(of connection: Connection, for host: SSHHost, _ pins: HostKeyPins) -> SSHError? {
         let presented: SSHPublicKey
         do {

@@ -6,20 +6,20 @@ import FoundationEssentials
 internal import Glibc
 import RunVocabulary
 
-/// The keys that a host may prove itself with, and those that prove nothing any more.
+/// A host's accepted and revoked keys.
 struct HostKeyPins: Hashable, Sendable {
     var accepted: [SSHPublicKey] = []
     var revoked: [SSHPublicKey] = []
     /// The authorities whose host certificates are trusted.
     var authorities: [SSHPublicKey] = []
-    /// The type of the certified key, which is then asked for before all others.
+    /// The type of the certified key, which is then requested first.
     var preferredType: String?
 }
 
-/// A known-hosts file, read as OpenSSH reads it: markers, hashed names, `[host]:port`, patterns and their negation.
+/// A known-hosts file, parsed as OpenSSH does, with markers, hashed names, `[host]:port`, patterns and negation.
 ///
-/// Nothing is ever added to it. A line that concerns the host asked for and cannot be understood is an error rather than a line
-/// less: it may be the one that revokes a key.
+/// It is never written. A malformed line for the requested host is an error and is not skipped, because it may revoke a
+/// key.
 struct KnownHosts: Sendable {
     struct FormatError: Error, Hashable, Sendable {
         let line: Int
@@ -56,9 +56,9 @@ struct KnownHosts: Sendable {
         self.lines = lines
     }
 
-    /// What the file says about an address and a port.
+    /// Returns the keys for an address and port.
     ///
-    /// Another port than 22 is looked up as `[host]:port`, and as `host` alone where no line has that.
+    /// A port other than 22 is looked up as `[host]:port`, and then as `host` if no line matches.
     func pins(for address: String, port: UInt16) throws(FormatError) -> HostKeyPins {
         let hosts = Self.spellings(of: address)
         let withPort = hosts.map { "[\($0)]:\(port)" }
@@ -122,7 +122,7 @@ struct KnownHosts: Sendable {
             throw FormatError(line: number, message: "expected a host, a key type and a key; the line may be truncated")
         }
         let key = words.dropFirst().prefix(2).joined(separator: " ")
-        // A comment may have been left hanging on the key by the last split.
+        // The last split may have left a comment after the key.
         let parts = key.split(separator: " ", omittingEmptySubsequences: true)
         let names = try self.names(hosts, number)
         return Line(number: number, marker: marker, names: names, key: parts.prefix(2).joined(separator: " "))
@@ -141,7 +141,7 @@ struct KnownHosts: Sendable {
         return .hashed(salt: salt, hash: hash)
     }
 
-    /// Nothing for a key of a type that no host of ours may use.
+    /// Returns `nil` for a key type that we do not accept.
     private static func key(_ line: Line) throws(FormatError) -> SSHPublicKey? {
         let type = line.key.prefix { $0 != " " }
         guard SSHPublicKey.acceptedTypes.contains(String(type)) else { return nil }
@@ -176,9 +176,9 @@ struct KnownHosts: Sendable {
         }
     }
 
-    /// `*` stands for any bytes and `?` for one.
+    /// Matches a pattern in which `*` stands for any bytes and `?` for one.
     ///
-    /// Goes back to the last star alone, so the time is bounded by the product of the lengths.
+    /// It backtracks only to the last star, so the time is bounded by the product of the lengths.
     private static func matches(_ pattern: ArraySlice<UInt8>, _ name: ArraySlice<UInt8>) -> Bool {
         var rest = pattern
         var left = name

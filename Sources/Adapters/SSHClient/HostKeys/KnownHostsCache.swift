@@ -6,9 +6,11 @@ internal import Glibc
 internal import Synchronization
 import SystemIO
 
-/// Reads known-hosts files, and keeps each until it changes.
+/// Loads known-hosts files, and caches each until it changes.
 final class KnownHostsCache: Sendable {
-    /// How many files are kept; the shelf is emptied when it is full.
+    /// The maximum number of cached files.
+    ///
+    /// The cache is cleared when it is full.
     private static let fileLimit = 16
     private static let byteLimit = 16 * 1_024 * 1_024
 
@@ -22,7 +24,7 @@ final class KnownHostsCache: Sendable {
 
     private let files = Mutex<[String: (FileStamp, KnownHosts)]>([:])
 
-    /// The host's own pins, and what its file says.
+    /// Returns the host's own pinned keys together with those from its known-hosts file.
     func pins(for host: SSHHost) throws(SSHError) -> HostKeyPins {
         var pins = HostKeyPins(accepted: host.hostKeys)
         guard let path = host.knownHosts else { return pins }

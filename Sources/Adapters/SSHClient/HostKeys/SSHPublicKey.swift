@@ -10,14 +10,16 @@ package struct SSHPublicKey: Hashable, Sendable, CustomStringConvertible {
         "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa",
     ]
 
-    /// The longest key we read; a 16,384-bit RSA key has some 2,100 bytes.
+    /// The maximum key size.
+    ///
+    /// A 16,384-bit RSA key has about 2,100 bytes.
     package static let byteLimit = 4_096
 
-    /// The type that the key's own bytes name.
+    /// The key type that is encoded in its bytes.
     package let type: String
     package let blob: [UInt8]
 
-    /// Why a line is not a host key.
+    /// The reason that a line is not a host key.
     package struct FormatError: Error, Hashable, Sendable, CustomStringConvertible {
         package let message: String
 

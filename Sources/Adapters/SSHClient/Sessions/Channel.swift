@@ -16,18 +16,20 @@ internal import CLibssh
         case requesting
         case running
         case closing
-        /// Given back to libssh; whoever still has the channel in hand does nothing more with it.
+        /// Released to libssh.
+        ///
+        /// Remaining references must not use it.
         case freed
     }
 
     var state = State.opening {
         willSet { precondition(self.state != .freed, "a freed channel stays freed") }
     }
-    /// When our wish to close was first expressed.
+    /// The time at which we first tried to close it.
     var closingSince: BootTime?
-    /// Whose channel this is; `nil` once the command has its result, or was given up.
+    /// The command that uses this channel, or `nil` once it has its result or was abandoned.
     var command: Command?
-    /// Whose way to another host this channel is, instead.
+    /// The tunnel that uses this channel, if it is not for a command.
     var tunnel: Tunnel?
 
     // Written by libssh's callbacks.
@@ -49,7 +51,7 @@ internal import CLibssh
         return unsafe self.handle
     }
 
-    /// What libssh's callbacks are told apart by.
+    /// The handle's address, which identifies the channel in libssh's callbacks.
     var address: UInt { unsafe UInt(bitPattern: self.handle) }
 
     var isInUse: Bool { self.command != nil || self.tunnel != nil }
@@ -60,7 +62,7 @@ internal import CLibssh
         unsafe self.step(ssh_channel_open_session(self.pointer))
     }
 
-    /// Opens a connection from the server to `address`, which it resolves itself.
+    /// Opens a forwarded connection to `address`, which the server resolves.
     func open(to address: String, port: UInt16) -> Connection.Step {
         unsafe self.step(ssh_channel_open_forward(self.pointer, address, CInt(port), "127.0.0.1", 0))
     }
@@ -77,8 +79,8 @@ internal import CLibssh
         return self.step(status)
     }
 
-    /// Sends as much as the server's window takes now, and returns how much that was; `nil` if the
-    /// command reads no more.
+    /// Writes as much as the server's window allows, and returns the byte count, or `nil` if the command has closed its
+    /// input.
     func write(_ bytes: ArraySlice<UInt8>) -> Int? {
         let count = unsafe bytes.withUnsafeBytes { bytes in
             unsafe ssh_channel_write(self.pointer, bytes.baseAddress, UInt32(bytes.count))
@@ -86,7 +88,7 @@ internal import CLibssh
         return count >= 0 ? Int(count) : nil
     }
 
-    /// Tells the command that its input is complete.
+    /// Sends end of file to the command.
     func sendEnd() {
         guard !self.hasSentEnd else { return }
         self.hasSentEnd = true
@@ -94,10 +96,10 @@ internal import CLibssh
         _ = unsafe ssh_channel_send_eof(self.pointer)
     }
 
-    /// Returns `true` once our goodbye is on its way.
+    /// Closes the channel, and returns `true` once the close message is queued.
     ///
-    /// libssh sends an end of input first, and gives up before the goodbye itself if that could not be
-    /// written at once. It has to be asked again then, or the server keeps the channel for good.
+    /// libssh first sends end of file, and skips the close message if that could not be written at once. It must then
+    /// be called again, or the server keeps the channel forever.
     func close() -> Bool {
         if !self.hasSentClose {
             self.hasSentClose = unsafe ssh_channel_close(self.pointer) == SSH_OK

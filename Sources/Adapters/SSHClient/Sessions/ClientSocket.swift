@@ -5,10 +5,10 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// A TCP connection that we make and close; libssh only talks through it.
+/// A TCP socket that we open and close, and that libssh only uses.
 ///
-/// libssh can connect by itself, but then it resolves names on our thread, hides `errno`, and leaves the
-/// descriptor open in every program we start.
+/// If libssh connected by itself, it would resolve names on our thread, hide `errno`, and leak the descriptor to child
+/// processes.
 final class ClientSocket {
     enum Start {
         case connected
@@ -17,10 +17,10 @@ final class ClientSocket {
     }
 
     let descriptor: CInt
-    /// The kernel's number for this socket, which no other socket ever gets.
+    /// The kernel's socket cookie, which is never reused.
     private let cookie: UInt64
 
-    /// Returns `errno` on failure.
+    /// Creates a socket, or throws with `errno`.
     init(family: CInt, deadPeerAfter: Duration) throws(SystemFailure) {
         let type = CInt(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         self.descriptor = socket(family, type, 0)
@@ -35,15 +35,15 @@ final class ClientSocket {
         self.watchForDeadPeer(deadPeerAfter)
     }
 
-    /// Takes over one end of a pair.
+    /// Adopts one end of a socket pair.
     init(adopting descriptor: CInt) {
         self.descriptor = descriptor
         self.cookie = Self.cookie(of: descriptor)
     }
 
     deinit {
-        // libssh leaves a descriptor that it was given to us, but closes it when a write fails. By now the
-        // number may belong to somebody else's file, so make sure that it is still this socket.
+        // libssh normally leaves our descriptor open, but closes it when a write fails. The number may since have been
+        // reused, so check that it is still this socket.
         if self.descriptor >= 0, Self.cookie(of: self.descriptor) == self.cookie {
             close(self.descriptor)
         }
@@ -57,7 +57,9 @@ final class ClientSocket {
         return errno == EINPROGRESS ? .underway : .failed(errno: errno)
     }
 
-    /// Once the socket is writable: zero, or why it did not connect.
+    /// Returns the connect error, or zero.
+    ///
+    /// Call it once the socket is writable.
     func connectError() -> CInt {
         var error: CInt = 0
         var length = socklen_t(MemoryLayout<CInt>.size)
@@ -65,18 +67,18 @@ final class ClientSocket {
         return error
     }
 
-    /// Acknowledges what arrives at once, until the kernel forgets it again.
+    /// Enables immediate acknowledgements, which the kernel resets by itself.
     ///
-    /// sshd writes small packets with Nagle's algorithm on; each would wait 40 ms for our acknowledgement.
-    /// To be called before every read.
+    /// sshd sends small packets with Nagle's algorithm on, so each would wait 40 ms for our acknowledgement. Call this
+    /// before every read.
     func acknowledgeQuickly() {
         self.set(CInt(IPPROTO_TCP), TCP_QUICKACK, 1)
     }
 
-    /// Takes back the non-blocking mode that libssh removes once it sees the socket connected.
+    /// Restores the non-blocking mode, which libssh clears once the socket is connected.
     ///
-    /// It writes only after `poll` has said it may, but then as much as it has: a blocking socket would
-    /// hold up every host while one of them reads slowly.
+    /// libssh writes only after `poll`, but then writes everything, so one slow host on a blocking socket would stall
+    /// all the others.
     func restoreNonBlocking() {
         let flags = fcntl(self.descriptor, F_GETFL)
         if flags >= 0, flags & O_NONBLOCK == 0 {
@@ -84,14 +86,14 @@ final class ClientSocket {
         }
     }
 
-    /// Lets the kernel end the connection when the other machine no longer answers.
+    /// Makes the kernel close the connection when the peer stops responding.
     private func watchForDeadPeer(_ limit: Duration) {
         let seconds = CInt(clamping: max(limit.clampedNanoseconds / 1_000_000_000, 3))
         self.set(SOL_SOCKET, SO_KEEPALIVE, 1)
         self.set(CInt(IPPROTO_TCP), TCP_KEEPIDLE, max(seconds / 3, 1))
         self.set(CInt(IPPROTO_TCP), TCP_KEEPINTVL, max(seconds / 6, 1))
         self.set(CInt(IPPROTO_TCP), TCP_KEEPCNT, 4)
-        // Counts unacknowledged data too, for which keep-alive alone does nothing.
+        // This also covers unacknowledged data, which keep-alive does not.
         self.set(CInt(IPPROTO_TCP), TCP_USER_TIMEOUT, CInt(clamping: Int(seconds) * 1_000))
     }
 

@@ -3,7 +3,7 @@
 
 internal import Synchronization
 
-/// Lets a waiting caller and its command find each other when the caller is cancelled.
+/// Links a waiting caller to its command, for cancellation.
 final class CommandTicket: Sendable {
     private let cancelled = Atomic(false)
 
@@ -14,7 +14,7 @@ final class CommandTicket: Sendable {
     }
 }
 
-/// What a caller asks for.
+/// A caller's request to run a command.
 struct CommandRequest: Sendable {
     let ticket: CommandTicket
     let host: SSHHost
@@ -22,7 +22,7 @@ struct CommandRequest: Sendable {
     let standardInput: [UInt8]
     let submittedAt: BootTime
     let deadline: BootTime
-    /// For each stream.
+    /// The output limit for each stream.
     let outputLimit: Int
     let streamsAllOutput: Bool
     let onOutput: (@Sendable (SSHOutputChunk) -> Void)?
@@ -30,13 +30,13 @@ struct CommandRequest: Sendable {
     let continuation: CheckedContinuation<Result<SSHCommandResult, SSHError>, Never>
 }
 
-/// A command from the moment the driver has it until its caller has the result.
+/// A command from its submission to the driver until its caller has the result.
 ///
-/// Lives on the driver's thread. Whatever happens, exactly one of ``finish(with:)``'s calls wins.
+/// It is confined to the driver's thread. Only the first call of ``finish(with:)`` takes effect.
 final class Command: Sleeper {
-    /// How long output may be silent after the command has ended before we stop waiting for the rest.
+    /// How long to wait for more output after the command has exited.
     ///
-    /// A program that the command left running may hold its output open for ever.
+    /// A background process may keep its output open indefinitely.
     static let silenceAfterEnd = Duration.milliseconds(500)
 
     let id: DeadlineQueue.SleeperID
@@ -44,11 +44,11 @@ final class Command: Sleeper {
     unowned let pool: HostPool
     private unowned let driver: Driver
 
-    /// The promise that ``SSHError/commandMayHaveStarted`` makes.
+    /// The value for ``SSHError/commandMayHaveStarted``.
     var mayHaveStarted = false
-    /// How often a server had no channel for it.
+    /// The number of times that a server refused a channel for it.
     var timesRefused = 0
-    /// Whether it was already moved once from a connection that died.
+    /// Whether it was already moved once from a dead connection.
     var wasMoved = false
     weak var session: Session?
 
@@ -98,7 +98,7 @@ final class Command: Sleeper {
         return self.request.onOutput == nil ? [] : unsafe Array(self.request.streamsAllOutput ? bytes[...] : kept)
     }
 
-    /// Shows what has arrived, outside of libssh's callbacks.
+    /// Delivers the received output, outside libssh's callbacks.
     func showOutput() {
         guard let onOutput = self.request.onOutput, !self.unshown.isEmpty else { return }
         let chunks = self.unshown
@@ -110,12 +110,12 @@ final class Command: Sleeper {
 
     var hasInputLeft: Bool { self.inputSent < self.request.standardInput.count }
 
-    /// Sends input until the server's window is full; returns `true` when there is no more to send.
+    /// Sends input until the server's window is full or no input is left.
     func sendInput(over channel: Channel) {
         while self.hasInputLeft {
             let rest = self.request.standardInput[self.inputSent...].prefix(Self.inputPieceLimit)
             guard let count = channel.write(rest) else {
-                // The command does not read it; how it ends is what counts.
+                // The command has stopped reading. Only its exit status matters.
                 self.inputSent = self.request.standardInput.count
                 break
             }
@@ -125,7 +125,7 @@ final class Command: Sleeper {
         channel.sendEnd()
     }
 
-    /// One packet's worth, so that libssh does not cut it up again.
+    /// One packet's payload, so that libssh does not split it again.
     private static let inputPieceLimit = 32_768
 
     // MARK: Time
@@ -151,7 +151,7 @@ final class Command: Sleeper {
         self.driver.schedule(self.id)
     }
 
-    // MARK: The end
+    // MARK: Completion
 
     func finish(with result: Result<SSHCommandResult, SSHError>) {
         guard !self.isFinished else { return }
@@ -162,7 +162,7 @@ final class Command: Sleeper {
         self.request.continuation.resume(returning: result)
     }
 
-    /// Whatever an error's author thought, the truth about the request comes from here.
+    /// Fails the command, and sets `commandMayHaveStarted` from this object's state regardless of the given error.
     func fail(_ error: SSHError) {
         var error = error
         error.commandMayHaveStarted = self.mayHaveStarted

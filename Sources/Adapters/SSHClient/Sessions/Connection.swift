@@ -4,11 +4,10 @@
 internal import CLibssh
 import RunVocabulary
 
-/// One libssh session and everything that must live as long as it: allocated here, freed here, and nowhere else.
+/// Owns one libssh session and everything that must live as long as it.
 ///
-/// libssh allows a session to be used by one thread at a time; the driver's thread is the only one that
-/// ever sees this object. No call blocks. What libssh reports through callbacks is only written down, and
-/// acted upon after the call that caused it has returned.
+/// A libssh session may be used by only one thread at a time, so this object is confined to the driver's thread. No
+/// call blocks. Callbacks only record their data, which is processed after the triggering call has returned.
 @safe final class Connection {
     enum Step {
         case again
@@ -16,13 +15,14 @@ import RunVocabulary
         case failed
     }
 
-    /// How often one turn may read from the socket, 4 kB each, before other hosts get theirs.
+    /// The maximum number of 4 kB reads per turn, so that other hosts are not starved.
     private static let readsPerTurn = 64
 
     private let session: ssh_session
     private let event: ssh_event
-    /// One for all channels: a channel that is freed lingers in libssh until the server lets go of it, and
-    /// so long must the callbacks that it points to.
+    /// One callback table for all channels.
+    ///
+    /// A freed channel stays in libssh until the server closes it, and its callbacks must live as long.
     private let callbacks: UnsafeMutablePointer<ssh_channel_callbacks_struct>
     private let counter: UnsafeMutablePointer<ssh_counter_struct>
     private let socket: ClientSocket
@@ -30,7 +30,7 @@ import RunVocabulary
     private var isInEvent = false
     private var agentDesk: AgentProxy?
     private var hasSignature = false
-    /// By the address of libssh's object.
+    /// The channels, by the address of their libssh handle.
     private var channels: [UInt: Channel] = [:]
 
     /// Returns `nil` if libssh has no memory or refuses an option.
@@ -55,7 +55,7 @@ import RunVocabulary
         unsafe self.callbacks = .allocate(capacity: 1)
         unsafe self.counter = .allocate(capacity: 1)
         unsafe self.callbacks.initialize(to: ssh_channel_callbacks_struct())
-        // What the macro `ssh_callbacks_init` does.
+        // This is the equivalent of the `ssh_callbacks_init` macro.
         unsafe self.callbacks.pointee.size = MemoryLayout<ssh_channel_callbacks_struct>.size
         unsafe self.callbacks.pointee.userdata = Unmanaged.passUnretained(self).toOpaque()
         unsafe Callbacks.install(in: self.callbacks)
@@ -67,7 +67,7 @@ import RunVocabulary
     deinit {
         self.leaveEvent()
         unsafe ssh_event_free(self.event)
-        // Frees the channels too, those that wait for the server's last word included.
+        // This also frees the channels, including those that wait for the server's close.
         unsafe ssh_free(self.session)
         unsafe self.callbacks.deallocate()
         unsafe self.counter.deallocate()
@@ -82,7 +82,7 @@ import RunVocabulary
 
     var descriptor: CInt { self.socket.descriptor }
 
-    /// Whether libssh waits to be told that it may write.
+    /// Whether libssh is waiting for the socket to become writable.
     var wantsToWrite: Bool { unsafe ssh_get_poll_flags(self.session) & SSH_WRITE_PENDING != 0 }
 
     var isAlive: Bool {
@@ -90,13 +90,15 @@ import RunVocabulary
         return unsafe ssh_get_status(self.session) & (SSH_CLOSED | SSH_CLOSED_ERROR) == 0
     }
 
-    /// What libssh said last; to be read directly after the call that failed.
+    /// The last libssh error.
+    ///
+    /// Read it directly after the failed call.
     var lastError: String {
         let text = unsafe String(cString: ssh_get_error(UnsafeMutableRawPointer(self.session)))
         return text.isEmpty ? "no reason given" : SSHHost.printable(text, limit: 300)
     }
 
-    /// Whether the last failure was the server's plain no, and not the connection's.
+    /// Whether the last failure was a refusal by the server and not a connection error.
     var lastErrorIsRefusal: Bool {
         let code = unsafe ssh_get_error_code(UnsafeMutableRawPointer(self.session))
         return code == CInt(bitPattern: SSH_REQUEST_DENIED.rawValue)
@@ -104,7 +106,7 @@ import RunVocabulary
 
     // MARK: Connecting
 
-    /// Greeting and key exchange.
+    /// Performs the version and key exchange.
     func shakeHands() -> Step {
         self.socket.acknowledgeQuickly()
         let status = unsafe ssh_connect(self.session)
@@ -134,22 +136,24 @@ import RunVocabulary
         return try SSHPublicKey(blob: blob)
     }
 
-    /// Proves who we are; `done` once the server is convinced.
+    /// Authenticates with a key, and returns `done` once the server accepts it.
     func authenticate(with key: PrivateKey) -> Step {
         self.socket.acknowledgeQuickly()
         return self.authenticated(unsafe ssh_userauth_publickey(self.session, self.user, key.pointer))
     }
 
-    /// How an attempt with the agent's key goes on.
+    /// The next step of an authentication with an agent's key.
     enum AgentStep {
         case again
         case done
         case failed
-        /// The agent is to be asked this, without waiting for it here; then comes another attempt with its answer.
+        /// The caller must send this request to the agent asynchronously, and then retry with its answer.
         case sign([UInt8])
     }
 
-    /// Like ``authenticate(with:)``, with a key that an agent keeps; `answer` is what the agent said to the request for a signature.
+    /// Like ``authenticate(with:)``, for a key in an agent.
+    ///
+    /// `answer` is the agent's reply to the sign request.
     func authenticate(withAgents identities: [[UInt8]], answer: [UInt8]?) -> AgentStep {
         self.socket.acknowledgeQuickly()
         if self.agentDesk == nil {
@@ -172,7 +176,7 @@ import RunVocabulary
     private func authenticated(_ status: CInt) -> Step {
         switch status {
         case SSH_AUTH_SUCCESS.rawValue:
-            // From here on packets arrive whenever the server likes; the event takes in all of them.
+            // Packets can now arrive at any time, and the event loop processes all of them.
             self.isInEvent = unsafe ssh_event_add_session(self.event, self.session) == SSH_OK
             return self.isInEvent ? .done : .failed
         case SSH_AUTH_AGAIN.rawValue: return .again
@@ -182,10 +186,10 @@ import RunVocabulary
 
     // MARK: Connected
 
-    /// Takes in what has arrived and sends what waits, as far as both go without blocking.
+    /// Processes received packets and sends pending ones, without blocking.
     ///
-    /// Asking a channel for data instead would stop taking in packets at the end of its output, with its exit
-    /// status still unread and the socket readable for ever.
+    /// Reading from a channel instead would stop at the end of its output, leaving its exit status unread and the
+    /// socket permanently readable.
     func exchange() {
         for _ in 0..<Self.readsPerTurn {
             self.socket.acknowledgeQuickly()
@@ -193,10 +197,12 @@ import RunVocabulary
         }
     }
 
-    /// Asks for any answer at all, as OpenSSH's `ServerAliveInterval` does; it counts as a packet when it comes.
+    /// Sends a keep-alive request, like OpenSSH's `ServerAliveInterval`.
+    ///
+    /// Its reply counts as a packet.
     func askForLife() {
-        // The first call may do no more than take note of the answer to the last question; then the second one asks. Where the
-        // first has asked, the second does nothing, because that question is open.
+        // The first call may only consume the reply to the previous request, and the second then sends one. If the
+        // first has sent one, the second does nothing.
         _ = unsafe ssh_send_keepalive(self.session)
         _ = unsafe ssh_send_keepalive(self.session)
     }
@@ -209,7 +215,7 @@ import RunVocabulary
         return channel
     }
 
-    /// Gives a channel back to libssh, which keeps it until the server has let go of it too.
+    /// Releases a channel to libssh, which keeps it until the server has closed it too.
     func free(_ channel: Channel) {
         guard channel.state != .freed else { return }
         self.channels[channel.address] = nil
@@ -218,13 +224,13 @@ import RunVocabulary
         channel.state = .freed
     }
 
-    /// How many packets have come in, whichever call took them in.
+    /// The number of packets received by any call.
     ///
-    /// Every call on one channel takes in packets for all, and libssh tells nobody that a channel has opened or
-    /// a request was answered. When this number has grown, all channels need another look.
+    /// A call on one channel processes packets for all, and libssh has no callback for an opened channel or an answered
+    /// request. When this number grows, all channels must be checked again.
     var packetsTaken: UInt64 { unsafe self.counter.pointee.in_packets }
 
-    /// Says goodbye if the socket takes it at once.
+    /// Sends a disconnect message if that does not block.
     func disconnect() {
         self.leaveEvent()
         unsafe ssh_disconnect(self.session)
@@ -235,9 +241,9 @@ import RunVocabulary
     }
 }
 
-/// What libssh calls while it takes in packets.
+/// The callbacks that libssh invokes while it processes packets.
 ///
-/// Nothing here may call libssh again, and a channel that is no longer ours has nothing to say.
+/// They must not call libssh again, and they ignore channels that we have released.
 private enum Callbacks {
     static func install(in callbacks: UnsafeMutablePointer<ssh_channel_callbacks_struct>) {
         unsafe callbacks.pointee.channel_data_function = { _, channel, bytes, count, isError, context in
@@ -246,7 +252,7 @@ private enum Callbacks {
                 unsafe channel.tunnel?.receive(data)
                 unsafe channel.command?.receive(data, on: isError == 0 ? .standardOutput : .standardError)
             }
-            // All of it is used up, so libssh opens the window again and nothing stays behind in its buffers.
+            // Report all data as consumed, so that libssh reopens the window and buffers nothing.
             return CInt(bitPattern: count)
         }
         unsafe callbacks.pointee.channel_exit_status_function = { _, channel, status, context in
@@ -271,7 +277,7 @@ private enum Callbacks {
     }
 }
 
-/// What every connection insists on.
+/// The algorithms and options that every connection requires.
 enum ConnectionOptions {
     static let keyExchanges = [
         "curve25519-sha256", "curve25519-sha256@libssh.org", "ecdh-sha2-nistp256", "ecdh-sha2-nistp384",
@@ -284,9 +290,9 @@ enum ConnectionOptions {
         "rsa-sha2-256",
     ]
     static let certificates = Self.signatures.map { $0 + SSHCertificate.typeSuffix }
-    /// No CBC.
+    /// The allowed ciphers, without CBC.
     ///
-    /// The GCM modes come first because a server without strict key exchange leaves them safe.
+    /// The GCM modes come first because they stay safe with a server that lacks strict key exchange.
     static let ciphers = [
         "aes256-gcm@openssh.com", "aes128-gcm@openssh.com", "chacha20-poly1305@openssh.com", "aes256-ctr",
         "aes192-ctr", "aes128-ctr",
@@ -294,7 +300,7 @@ enum ConnectionOptions {
     static let authenticators = [
         "hmac-sha2-256-etm@openssh.com", "hmac-sha2-512-etm@openssh.com", "hmac-sha2-256", "hmac-sha2-512",
     ]
-    /// The shortest RSA key that we take from a host or use ourselves.
+    /// The minimum RSA key size, for both host keys and our own.
     static let smallestRSAKey: CInt = 2_048
 
     static func apply(
@@ -303,8 +309,8 @@ enum ConnectionOptions {
         _ host: SSHHost,
         _ pins: HostKeyPins
     ) -> Bool {
-        // A server picks the first of our types that it has: ask for the pinned ones, and take another only to
-        // be able to say which it was.
+        // A server picks the first of our key types that it has. List the pinned types first, and accept others only to
+        // report what was presented.
         let pinned = Self.signatures.filter { signature in
             let type = signature.hasPrefix("rsa-") ? "ssh-rsa" : signature
             return pins.preferredType.map { $0 == type } ?? pins.accepted.contains { $0.type == type }
@@ -315,7 +321,7 @@ enum ConnectionOptions {
             // user is named when authenticating.
             (SSH_OPTIONS_HOST, "host"),
             (SSH_OPTIONS_USER, "user"),
-            // Nothing is there to be read, and nobody's home folder has to be looked up.
+            // Keep libssh from reading any files or looking up a home directory.
             (SSH_OPTIONS_SSH_DIR, "/dev/null"),
             (SSH_OPTIONS_KNOWNHOSTS, "/dev/null"),
             (SSH_OPTIONS_GLOBAL_KNOWNHOSTS, "/dev/null"),
@@ -329,7 +335,7 @@ enum ConnectionOptions {
             (SSH_OPTIONS_COMPRESSION, "no"),
         ]
         let numbers: [(ssh_options_e, CInt)] = [
-            // Or ~/.ssh/config is read, with commands in it.
+            // Otherwise libssh reads ~/.ssh/config, which can run commands.
             (SSH_OPTIONS_PROCESS_CONFIG, 0),
             (SSH_OPTIONS_STRICTHOSTKEYCHECK, 1),
             (SSH_OPTIONS_PORT, CInt(host.port)),

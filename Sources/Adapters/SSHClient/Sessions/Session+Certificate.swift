@@ -5,14 +5,14 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// Trusting a host by its certificate.
+/// Authenticates a host by its certificate.
 ///
-/// The certificate is fetched over a connection of its own and cached by the driver. Every session checks it again, and fetches it again if it
-/// is no longer valid or the host presents another key.
+/// The certificate is fetched over a separate connection and cached by the driver. Every session validates it again,
+/// and refetches it if it has become invalid or the host presents another key.
 extension Session {
     private static let readSize = 16_384
 
-    /// The pins of the host, and first among them the key of its cached certificate if that is valid.
+    /// The host's pinned keys, preceded by the key of its cached certificate if that is valid.
     var pins: HostKeyPins {
         var pins = self.prepared.pins
         if !pins.authorities.isEmpty, let certificate = self.driver.hostCertificates[self.host],

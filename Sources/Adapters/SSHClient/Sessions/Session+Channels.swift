@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Commands on their channels, once the connection is open.
+/// Runs commands on the channels of an open connection.
 extension Session {
-    /// Takes a command; there must be a free place.
+    /// Starts a command.
+    ///
+    /// A channel must be available.
     func start(_ command: Command) {
         command.session = self
         guard let connection = self.connection, connection.isAlive, let channel = connection.makeChannel() else {
@@ -18,7 +20,7 @@ extension Session {
         self.driver.settleLater(self)
     }
 
-    /// Moves every channel on until nothing more comes in.
+    /// Advances every channel until no more packets arrive.
     func advanceAll(_ connection: Connection) {
         for _ in 0..<Self.roundsPerTurn {
             let taken = connection.packetsTaken
@@ -30,11 +32,11 @@ extension Session {
             }
             guard connection.packetsTaken != taken, connection.isAlive else { return }
         }
-        // There may be more, and nothing else will remind us: libssh has taken it off the socket.
+        // More packets may be buffered in libssh, which the socket will not signal.
         self.driver.revisit(self)
     }
 
-    /// How often one turn looks at every channel again before other hosts get theirs.
+    /// The maximum number of passes over the channels per turn, so that other hosts are not starved.
     private static let roundsPerTurn = 16
 
     private func advance(_ channel: Channel) {
@@ -60,7 +62,7 @@ extension Session {
         case .again:
             return
         case .failed:
-            // A dead connection is dealt with for all its channels at once.
+            // A dead connection is handled once for all its channels.
             guard self.connection?.isAlive == true else { return }
             self.refused(channel)
         case .done:
@@ -82,20 +84,20 @@ extension Session {
                 channel.state = .closing
                 return
             }
-            // Before the call, because nobody can take the bytes back.
+            // Set this before the call, because sent bytes cannot be recalled.
             command.mayHaveStarted = true
             self.driver.mailbox.count { $0.commandsSent += 1 }
         }
         switch channel.request(command.request.text) {
         case .again:
-            // A server that closes the channel without an answer has done who knows what.
+            // If the server closes the channel without a reply, the command may have run.
             if channel.isClosedByPeer {
                 channel.state = .running
             }
         case .failed:
             guard self.connection?.isAlive == true else { return }
             if self.connection?.lastErrorIsRefusal == true {
-                // The one case in which a command that was sent is known not to have started.
+                // This is the only case in which a sent command is known not to have started.
                 command.mayHaveStarted = false
             }
             command.fail(
@@ -128,7 +130,7 @@ extension Session {
         }
     }
 
-    /// The server has closed the channel: the command has ended, and how should be known.
+    /// Handles a channel that the server closed, which should have reported the command's exit.
     private func ended(_ channel: Channel, _ command: Command) {
         if channel.hasEnding {
             command.succeed(with: channel, outputIsComplete: true)
@@ -144,14 +146,14 @@ extension Session {
         channel.state = .closing
     }
 
-    /// The server has no channel to give.
+    /// Handles the server's refusal to open a channel.
     private func refused(_ channel: Channel) {
         self.forget(channel)
         self.driver.mailbox.count { $0.channelsRefused += 1 }
         guard let command = channel.command else { return }
         channel.command = nil
         command.timesRefused += 1
-        // It told us how many it allows; if it never allowed one, there is nothing to wait for here.
+        // The refusal reveals the server's limit. If it never allowed a channel, retire this connection.
         self.capacity = max(self.channels.count { $0.tunnel == nil }, self.hasOpenedChannel ? 1 : 0)
         self.isRetired = self.isRetired || self.capacity == 0
         self.pool.learn(channelsPerSession: self.capacity)
@@ -182,7 +184,7 @@ extension Session {
         self.channels.removeAll { $0 === channel }
     }
 
-    /// The caller no longer wants the command, or its time is up: the channel closes behind it.
+    /// Closes the channel of a command that was cancelled or timed out.
     func release(_ command: Command) {
         guard let channel = self.channels.first(where: { $0.command === command }) else { return }
         channel.command = nil
@@ -199,13 +201,15 @@ extension Session {
             command.succeed(with: channel, outputIsComplete: false)
         } else {
             command.failByTime(in: command.mayHaveStarted ? .command : .open)
-            // A server that opens no channel in all that time would let down the next command as well.
+            // A server that opened no channel within the timeout would fail the next command too.
             self.isRetired = self.isRetired || channel.state == .opening
         }
         self.release(command)
     }
 
-    /// A command whose connection died under it: sent ones are in doubt, the others get one more try.
+    /// Handles a command whose connection died.
+    ///
+    /// A sent command is in doubt, and an unsent one is retried once.
     func lose(_ command: Command) {
         command.session = nil
         if !command.mayHaveStarted, !command.wasMoved {

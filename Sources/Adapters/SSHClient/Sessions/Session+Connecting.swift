@@ -3,7 +3,7 @@
 
 import SystemIO
 
-/// From an address to an open connection.
+/// Opens the connection.
 extension Session {
     func begin() {
         if let outer = self.host.outer {
@@ -30,7 +30,7 @@ extension Session {
                     self.startHandshake(over: socket)
                     return
                 case .underway:
-                    // Each address gets a fair share of what time is left.
+                    // Each address gets an equal share of the remaining time.
                     let left = self.connectDeadline - BootTime.now()
                     let shares = self.prepared.addresses.count - self.nextAddress + 1
                     self.addressDeadline = BootTime.now() + left / shares
@@ -122,7 +122,9 @@ extension Session {
         }
     }
 
-    /// Nothing while the agent is being asked.
+    /// Advances authentication.
+    ///
+    /// There is no result while the agent is being asked.
     private func authenticate(
         _ connection: Connection,
         _ agent: SSHAgent,

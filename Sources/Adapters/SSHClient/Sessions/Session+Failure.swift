@@ -5,10 +5,10 @@ internal import CLinux
 internal import Glibc
 
 extension Session {
-    /// Why a connection never was of use.
+    /// The reason that a connection never opened.
     struct Failure {
         var error: SSHError
-        /// Whether the server may think differently in a moment.
+        /// Whether a retry may succeed.
         var isWorthRepeating: Bool
 
         init(error: SSHError, isWorthRepeating: Bool) {
@@ -29,7 +29,7 @@ extension Session {
         case ECONNREFUSED:
             return Failure("\(label) refused the connection; check that sshd is running there", .connectionRefused)
         case EMFILE, ENFILE:
-            // Places come free as other commands end.
+            // Descriptors become free as other commands end.
             return Failure(
                 "Selfheal has no file descriptor left to connect to \(label); raise its limit (LimitNOFILE, ulimit -n)",
                 .overloaded,

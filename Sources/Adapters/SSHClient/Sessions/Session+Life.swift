@@ -1,13 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Noticing that the other end is dead though its machine still acknowledges what we send: a frozen sshd, a firewall that answers.
+/// Detects a dead peer whose machine still acknowledges packets, such as a frozen sshd or a responding firewall.
 extension Session {
-    /// Asks a server that has been silent for a while, and gives it up when it does not answer.
+    /// Sends a keep-alive to a silent server, and gives up if it does not reply.
     ///
-    /// The time that counts is the one since the question: silence alone proves nothing, least of all when it was we who slept.
+    /// The timeout runs from the keep-alive, because silence alone proves nothing, especially if our own machine was
+    /// suspended.
     ///
-    /// - Returns: whether it is given up.
+    /// - Returns: Whether the server is considered dead.
     func checkLife(_ connection: Connection, now: BootTime) -> Bool {
         if self.hasNews(connection, now: now) {
             return false
@@ -18,7 +19,7 @@ extension Session {
             connection.askForLife()
             return false
         }
-        // Its answer may lie in the socket: it was we who slept.
+        // If we were suspended, the reply may be waiting in the socket.
         connection.exchange()
         return !self.hasNews(connection, now: now)
     }
@@ -32,7 +33,7 @@ extension Session {
         return true
     }
 
-    /// When to ask, or to stop waiting for the answer.
+    /// The time to send a keep-alive, or to stop waiting for its reply.
     var lifeDeadline: BootTime? {
         let third = self.driver.configuration.deadPeerAfter / 3
         return self.askedAt.map { $0 + third * 2 } ?? self.heardAt.map { $0 + third }

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reaching a host through its jump host, and being one.
+/// Connects through a jump host, and serves as one.
 extension Session {
-    /// Asks the jump host's pool for a way; the answer is ``wayIsOpen(_:)`` or ``wayFailed(_:through:)``.
+    /// Requests a tunnel from the jump host's pool, which replies with ``wayIsOpen(_:)`` or ``wayFailed(_:through:)``.
     func askForWay(through outer: SSHHost) {
         let tunnel = Tunnel(for: self, through: self.driver.pool(for: outer), driver: self.driver)
         self.tunnel = tunnel
@@ -26,7 +26,9 @@ extension Session {
         )
     }
 
-    /// Takes a tunnel for another host; there must be a free place.
+    /// Starts a tunnel for another host.
+    ///
+    /// There must be capacity for it.
     func start(_ tunnel: Tunnel) {
         guard let connection = self.connection, connection.isAlive, let channel = connection.makeChannel() else {
             self.end(nil)
@@ -40,7 +42,7 @@ extension Session {
         self.driver.settleLater(self)
     }
 
-    /// Moves a tunnel's channel on.
+    /// Advances a tunnel's channel.
     func attend(_ channel: Channel, _ tunnel: Tunnel) {
         switch channel.state {
         case .opening:
@@ -77,7 +79,7 @@ extension Session {
         }
     }
 
-    /// The inner host no longer needs its way.
+    /// Closes a tunnel that the inner host no longer needs.
     func release(_ tunnel: Tunnel) {
         guard let channel = self.channels.first(where: { $0.tunnel === tunnel }) else { return }
         channel.tunnel = nil

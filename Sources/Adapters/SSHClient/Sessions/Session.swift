@@ -10,9 +10,8 @@ import SystemIO
 ///       └───────────────┴────────────────┴───────────────────────▲
 /// ```
 ///
-/// Lives on the driver's thread and does what can be done without blocking each time its socket is ready.
-/// The host key is judged between handshake and authentication, so an unknown host learns neither who we
-/// are nor what we want.
+/// The session lives on the driver's thread and makes non-blocking progress whenever its socket is ready. The host key
+/// is verified between the handshake and authentication, so an unknown host learns neither the user nor the command.
 final class Session: Sleeper {
     enum State {
         case connecting
@@ -22,7 +21,7 @@ final class Session: Sleeper {
         case ended
     }
 
-    /// How far the question for the agent's signature has come.
+    /// The state of the request for the agent's signature.
     enum AgentTurn {
         case notAsked
         case asked
@@ -38,22 +37,22 @@ final class Session: Sleeper {
     var state = State.connecting
     var socket: ClientSocket?
     var connection: Connection?
-    /// The way through a jump host, instead of addresses.
+    /// The tunnel through a jump host, used instead of addresses.
     var tunnel: Tunnel?
     var nextAddress = 0
     var addressDeadline: BootTime?
     var lastConnectFailure: SystemFailure?
     private var watched: (descriptor: CInt, interest: Poller.Interest)?
     var channels: [Channel] = []
-    /// How many channels the server has shown to allow.
+    /// The number of channels that the server is known to allow.
     var capacity: Int
     var hasOpenedChannel = false
     var isRetired = false
     var idleSince: BootTime?
-    /// When a packet last came, and how many had come by then.
+    /// The time of the last packet, and the packet count at that time.
     var heardAt: BootTime?
     var packetsHeard: UInt64 = 0
-    /// When we last asked for an answer.
+    /// The time of the last keep-alive request.
     var askedAt: BootTime?
     var isSilent = false
     var agentTurn = AgentTurn.notAsked
@@ -62,9 +61,9 @@ final class Session: Sleeper {
     /// Set while the socket is used to fetch the host's certificate.
     var certificateFetch: HostCertificateFetch?
     var hasFetchedCertificate = false
-    /// Why the host's key was refused before its certificate was fetched.
+    /// The reason that the host's key was refused before its certificate was fetched.
     var keyRefusal: SSHError?
-    /// Kept for the driver.
+    /// Bookkeeping for the driver.
     var isToBeSettled = false
 
     init(_ prepared: PreparedHost, pool: HostPool, driver: Driver) {
@@ -81,7 +80,7 @@ final class Session: Sleeper {
 
     var isConnecting: Bool { self.phase != nil }
 
-    /// How far a connection that is not open yet has come.
+    /// The phase of a connection that is not open yet.
     var phase: SSHError.Phase? {
         switch self.state {
         case .connecting: .connect
@@ -96,7 +95,7 @@ final class Session: Sleeper {
         return max(self.capacity - self.channels.count { $0.tunnel == nil }, 0)
     }
 
-    /// sshd limits sessions on a connection, and ways through it not at all.
+    /// The number of further tunnels allowed. sshd limits sessions per connection, but not forwarded channels.
     var freeWays: Int {
         guard self.state == .open, !self.isRetired else { return 0 }
         return max(Self.wayLimit - self.channels.count { $0.tunnel != nil }, 0)
@@ -106,7 +105,7 @@ final class Session: Sleeper {
 
     // MARK: Turns
 
-    /// The socket is ready.
+    /// Handles readiness of the socket.
     func isReady() {
         switch self.state {
         case .connecting:
@@ -125,8 +124,8 @@ final class Session: Sleeper {
         self.driver.settleLater(self)
     }
 
-    /// Does what remains after anything has happened: moves channels on, notices death, retires, idles, and
-    /// watches the socket.
+    /// Finishes a turn: advances the channels, detects a dead connection, handles retirement and idling, and updates
+    /// the poller.
     func settle() {
         if self.state == .open {
             self.settleOpen()
@@ -173,7 +172,9 @@ final class Session: Sleeper {
         }
     }
 
-    /// `failure` says why a connection never was of use; one that was needs no excuse.
+    /// Ends the session.
+    ///
+    /// `failure` is set only if it never opened.
     func end(_ failure: Failure?) {
         guard self.state != .ended else { return }
         let wasOpen = self.state == .open
@@ -222,7 +223,7 @@ final class Session: Sleeper {
 
     // MARK: Time and readiness
 
-    /// Each jump host on the way has the same time again.
+    /// The connect deadline, which allows one more timeout for each jump host.
     var connectDeadline: BootTime { self.startedAt + self.host.connectTimeout * (1 + self.host.jumps.count) }
 
     var wakeAt: BootTime? {

@@ -5,22 +5,23 @@ internal import CLinux
 internal import Glibc
 import SystemIO
 
-/// The way to a host through a channel of its jump host's connection.
+/// A tunnel to a host through a channel of its jump host's connection.
 ///
-/// libssh talks to the inner host over a socket; here that is one end of a pair, and the driver's thread carries bytes between
-/// the other end and the channel. Nobody waits: what one side does not take yet stays here, and then the other is not read.
+/// libssh talks to the inner host over one end of a socket pair, and the driver's thread copies bytes between the other
+/// end and the channel. Nothing blocks: if one side is full, the bytes are buffered here and the other side is not
+/// read.
 @safe final class Tunnel {
-    /// How much may wait for the inner connection, which reads as fast as we do.
+    /// The buffer limit for the inner connection, which reads as fast as we do.
     private static let inboundLimit = 8 << 20
     private static let pieceLimit = 32_768
 
     let id: UInt64
     let address: String
     let port: UInt16
-    /// Of the jump host.
+    /// The jump host's pool.
     let pool: HostPool
     private unowned let driver: Driver
-    /// Whose way this is; `nil` once it has no more use for it.
+    /// The session that uses the tunnel, or `nil` once it no longer needs it.
     private weak var inner: Session?
     /// The jump host's connection, once there is one.
     weak var outer: Session?
@@ -41,7 +42,7 @@ import SystemIO
 
     var isWanted: Bool { self.inner != nil }
 
-    /// The channel is open: makes the pair, and gives the inner connection its end.
+    /// Creates the socket pair once the channel is open, and gives one end to the inner connection.
     func opened() {
         var ends: [CInt] = [-1, -1]
         let type = CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue)
@@ -57,12 +58,14 @@ import SystemIO
         inner.wayIsOpen(ClientSocket(adopting: ends[1]))
     }
 
-    /// Bytes from the inner host, while libssh takes in packets.
+    /// Buffers bytes from the inner host while libssh processes packets.
     func receive(_ bytes: UnsafeRawBufferPointer) {
         unsafe self.inbound.append(contentsOf: bytes)
     }
 
-    /// Carries what can be carried; `channel` is ours and open.
+    /// Copies as many bytes as possible in both directions.
+    ///
+    /// `channel` must be open.
     func pump(_ channel: Channel) {
         guard let descriptor = self.descriptor?.number else { return }
         self.sendIn(descriptor)
@@ -100,7 +103,7 @@ import SystemIO
         }
     }
 
-    /// The inner connection has ended, or no longer wants this way.
+    /// Closes the tunnel because the inner connection has ended or no longer needs it.
     func close() {
         self.inner = nil
         self.hangUp()
@@ -109,7 +112,7 @@ import SystemIO
         self.outer = nil
     }
 
-    /// The channel is gone, and with it the inner connection.
+    /// Handles the loss of the channel, which also ends the inner connection.
     func lost(_ reason: String) {
         if self.isOpen {
             self.outer = nil
@@ -119,7 +122,7 @@ import SystemIO
         }
     }
 
-    /// There is no way, because of `error` at the jump host.
+    /// Fails the tunnel because of an error at the jump host.
     func fail(_ error: SSHError) {
         self.outer = nil
         guard let inner = self.inner else { return }
@@ -127,7 +130,7 @@ import SystemIO
         inner.wayFailed(error, through: self.pool.host)
     }
 
-    /// Lets the inner connection see the end of its socket.
+    /// Signals end of file to the inner connection.
     private func hangUp() {
         guard let descriptor = self.descriptor?.number else { return }
         if self.interest != nil {
@@ -138,7 +141,7 @@ import SystemIO
         self.descriptor = nil
     }
 
-    /// The pair is ready.
+    /// Handles readiness of the socket pair.
     func isReady() {
         guard let outer = self.outer else {
             self.hangUp()

@@ -3,10 +3,11 @@
 
 import RunVocabulary
 
-/// A drawing in the language of Graphviz.
+/// Renders a plan in the Graphviz DOT language.
 ///
-/// Shapes carry the meaning and colours repeat it: gates are hexagons, acts are framed twice and name their effect, choices are diamonds, messages
-/// are notes, ends are ovals, and what is inside a loop has a frame around it. Dashed arrows are outcomes short of success.
+/// Shapes carry the meaning and colours repeat it: gates are hexagons, actions have a double border and name their
+/// effect, choices are diamonds, messages are notes, ends are ovals, and a loop body has a frame. Dashed arrows are
+/// unsuccessful outcomes.
 package struct DOTDrawing {
     private var lines: [String] = []
 
@@ -65,7 +66,7 @@ package struct DOTDrawing {
         case .forward: attributes.append("weight=8")
         case .trouble: attributes.append("style=dashed, color=\"#a03030\", fontcolor=\"#a03030\", weight=0")
         case .inside: attributes.append("style=dotted")
-        // The step stands above what is in it.
+        // Keep the step above its nested steps.
         case .back: attributes.append("style=dotted, constraint=false")
         }
         self.lines.append(
@@ -123,7 +124,7 @@ package struct DOTDrawing {
         }
     }
 
-    /// One line or several, as a string of the language.
+    /// Returns the lines as one quoted DOT string.
     private static func quoted(_ lines: [String]) -> String {
         let escaped = lines.map { $0.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"") }
         return "\"\(escaped.joined(separator: "\\n"))\""

@@ -3,7 +3,9 @@
 
 import RunVocabulary
 
-/// A drawing as a Mermaid flowchart: gates are hexagons, acts are framed twice, loops are boxes around their steps.
+/// Renders a plan as a Mermaid flowchart.
+///
+/// Gates are hexagons, actions have a double border, and loops are boxes around their steps.
 package struct MermaidDrawing {
     private var lines: [String] = ["flowchart TD"]
 
@@ -50,7 +52,7 @@ package struct MermaidDrawing {
         self.lines.append("  \(Self.id(arrow.from)) \(line)\(label) \(Self.id(arrow.to))")
     }
 
-    /// Words that Mermaid reads as something else than a name.
+    /// Mermaid keywords, which cannot be used as node names.
     private static let reserved: Set<String> = [
         "call", "class", "click", "default", "direction", "end", "flowchart", "graph", "href", "style", "subgraph",
     ]

@@ -4,7 +4,7 @@
 package import RunPlan
 import RunVocabulary
 
-/// What is drawn of a plan, whatever language it is then written in.
+/// The graph of a plan, independent of the output format.
 package struct PlanDrawing {
     struct Box {
         let id: String
@@ -13,7 +13,7 @@ package struct PlanDrawing {
         var boxes: [Box] = []
         var arrows: [Arrow] = []
 
-        /// With those of the boxes inside.
+        /// The arrows of this box and of its nested boxes.
         var allArrows: [Arrow] { self.boxes.flatMap(\.allArrows) + self.arrows }
     }
 
@@ -21,19 +21,19 @@ package struct PlanDrawing {
         let id: String
         let name: String
         let title: String?
-        /// When it is done at all, and what its undo does.
+        /// The step's condition and a description of its undo.
         var remarks: [String] = []
         let kind: Kind
     }
 
-    /// What a reader must tell apart at a glance, by its shape.
+    /// The kind of a node, which determines its shape.
     enum Kind {
         case look(verb: String)
         case act(EffectClass)
         case gate(needed: Int)
         case choice
         case loop(of: String)
-        /// With what its steps do, the gravest last.
+        /// A call, with the effects of the called runbook's steps in order of increasing severity.
         case call(runbook: String, effects: [EffectClass])
         case tell
         case plain(verb: String)
@@ -43,11 +43,11 @@ package struct PlanDrawing {
     struct Arrow {
         enum Kind {
             case forward
-            /// An outcome short of success.
+            /// An unsuccessful outcome.
             case trouble
-            /// Into the steps of a loop or a branch.
+            /// An arrow into the steps of a loop or a branch.
             case inside
-            /// From them back to the step that they are in.
+            /// An arrow from nested steps back to the enclosing step.
             case back
         }
 
@@ -59,10 +59,12 @@ package struct PlanDrawing {
 
     let title: String
     let main: Box
-    /// What comes after the main steps.
+    /// The boxes that follow the main steps.
     let others: [Box]
 
-    /// All of them, for the end of the drawing: both languages take a step into the box in which an arrow names it.
+    /// All arrows.
+    ///
+    /// They are written last, because both formats place a step in the box where an arrow names it.
     var arrows: [Arrow] { ([self.main] + self.others).flatMap(\.allArrows) }
 
     package init(of plan: Plan) {
@@ -79,14 +81,16 @@ private struct Drawer {
     let plan: Plan
     private var boxCount = 0
 
-    /// The longest condition on an arrow.
+    /// The maximum length of a condition on an arrow.
     private static let labelLimit = 60
 
     package init(plan: Plan) {
         self.plan = plan
     }
 
-    /// A list of steps; `loop` is the step whose elements it is walked for.
+    /// Builds the box for a list of steps.
+    ///
+    /// `loop` is the enclosing loop step, if any.
     mutating func box(_ region: RegionID, title: String, loop: String?) -> PlanDrawing.Box {
         self.boxCount += 1
         var box = PlanDrawing.Box(id: "box\(self.boxCount)", title: title)
@@ -163,7 +167,7 @@ private struct Drawer {
         }
     }
 
-    /// What steps do to the world, with those inside them.
+    /// Returns the effects of the steps in the regions, including nested steps.
     private func effects(in regions: [RegionID]) -> [EffectClass] {
         var effects: Set<EffectClass> = []
         var waiting = regions
@@ -179,12 +183,12 @@ private struct Drawer {
         return EffectClass.byGravity.filter { $0.changesTheWorld && effects.contains($0) }
     }
 
-    /// The lists of steps inside a step.
+    /// Returns the lists of steps nested in a step.
     private func insides(of state: PlanState) -> [(title: String, region: RegionID)] {
         switch state.action {
         case .forEach(let loop): [("for each \(loop.name)", loop.body)]
         case .parallel(let parallel): parallel.branches.map { ($0.name, $0.body) }
-        // A called runbook is drawn by drawing its own file.
+        // A called runbook is drawn separately, from its own file.
         case .probe, .wait, .run, .request, .approve, .notify, .choose, .call, .set, .pause, .finish: []
         }
     }
@@ -197,7 +201,9 @@ extension PlanState {
         let isTrouble: Bool
     }
 
-    /// Where the state leads, with what is written on the arrow; outcomes that share a destination share an arrow.
+    /// The state's transitions with their labels.
+    ///
+    /// Outcomes with the same destination share an arrow.
     var arrows: [DrawnRoute] {
         switch self.action {
         case .finish:
@@ -225,7 +231,7 @@ extension PlanState {
         if let doubt = self.routes.inDoubt {
             others.append((doubt, "in doubt"))
         }
-        // A message goes on whatever became of it; of any other step that is worth an arrow.
+        // A notification continues whatever its outcome, so it needs no arrow for that. Any other step does.
         let isMessage = if case .notify = self.action { true } else { false }
         for (destination, word) in others where !isMessage || destination != self.routes.succeeded {
             if let index = troubles.firstIndex(where: { $0.destination == destination }) {
@@ -236,7 +242,7 @@ extension PlanState {
         }
         return [DrawnRoute(destination: self.routes.succeeded, label: "", isTrouble: false)]
             + troubles.map { trouble in
-                // What takes every outcome short of success needs one word only.
+                // An arrow that covers every unsuccessful outcome needs only one label.
                 let isAll = trouble.words.starts(with: ["failed", "timed out", "refused"])
                 let label = isAll ? "not done" : trouble.words.joined(separator: ", ")
                 return DrawnRoute(destination: trouble.destination, label: label, isTrouble: true)
@@ -245,13 +251,15 @@ extension PlanState {
 }
 
 extension String {
-    /// At most `limit` characters on one line.
+    /// Returns the string on one line, truncated to `limit` characters.
     package func shortened(to limit: Int) -> String {
         let line = self.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         return line.count <= limit ? line : line.prefix(limit - 1) + "…"
     }
 
-    /// About `limit` characters on one line, with whole words of both ends: conditions of one step often begin alike.
+    /// Returns the string on one line, shortened in the middle to about `limit` characters.
+    ///
+    /// Whole words are kept at both ends, because the conditions of one step often start alike.
     package func shortenedInside(to limit: Int) -> String {
         let line = self.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let ends = [
@@ -261,7 +269,7 @@ extension String {
         return line.count <= limit ? line : ends.map { $0.joined(separator: " ") }.joined(separator: " … ")
     }
 
-    /// Lines of about `width` characters, broken between words.
+    /// Wraps the string at word boundaries into lines of about `width` characters.
     package func wrapped(to width: Int) -> [String] {
         var lines: [String] = []
         for word in self.split(whereSeparator: \.isWhitespace) {
@@ -276,7 +284,7 @@ extension String {
 }
 
 extension EffectClass {
-    /// From the mildest to the gravest, as the colours of a drawing tell them.
+    /// The effects in order of increasing severity, which determines their colours in a graph.
     fileprivate static let byGravity: [Self] = [
         .reads, .starts, .changes, .restarts, .promotes, .stops, .fences, .movesData, .wipes,
     ]

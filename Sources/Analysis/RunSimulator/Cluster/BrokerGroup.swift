@@ -13,7 +13,7 @@ struct BrokerGroup: Hashable, Sendable {
         let name: NodeName
         let datacenter: String
         var process: SimulatedProcess
-        /// The life of its process in which it is about to catch up.
+        /// The process incarnation in which a catch-up is scheduled.
         var catchingUp: Int?
         /// Whether the metadata counts it as alive.
         var isListed: Bool
@@ -47,12 +47,12 @@ struct BrokerGroup: Hashable, Sendable {
         var waitsForQuorum = false
     }
 
-    /// The partitions that lie on the same brokers.
+    /// The partitions that share the same replica brokers.
     private struct Placement: Hashable, Sendable {
         let replicas: [Int]
         let partitions: Int
         var inSync: [Int]
-        /// The last replica in sync was emptied.
+        /// Whether the last in-sync replica was wiped.
         var isLost = false
     }
 
@@ -176,7 +176,7 @@ struct BrokerGroup: Hashable, Sendable {
         }.reduce(0) { $0 + $1.partitions }
     }
 
-    /// The placements of which a broker that runs has a replica that is behind a leader.
+    /// Returns the placements in which a running broker's replica is behind a leader.
     private func behind(_ index: Int) -> [Int] {
         self.placements.indices.filter { place in
             let placement = self.placements[place]
@@ -185,7 +185,7 @@ struct BrokerGroup: Hashable, Sendable {
         }
     }
 
-    /// The brokers that can catch up, and are not about to.
+    /// The brokers that can catch up and have no catch-up scheduled.
     var idlers: [Int] {
         guard self.placements.contains(where: { $0.inSync.count < $0.replicas.count }) else {
             return []
@@ -195,7 +195,7 @@ struct BrokerGroup: Hashable, Sendable {
         }
     }
 
-    /// A broker has caught up wherever somebody leads; says whether that is anywhere.
+    /// Adds a broker to the ISR of its partitions that have a leader, and returns whether there were any.
     mutating func catchUp(_ index: Int) -> Bool {
         let places = self.behind(index)
         for place in places {
@@ -204,12 +204,14 @@ struct BrokerGroup: Hashable, Sendable {
         return !places.isEmpty
     }
 
-    /// Partitions that are offline in every datacenter: where there are several, one is the mirror of the other.
+    /// The number of partitions that are offline in every datacenter.
+    ///
+    /// Datacenters mirror each other.
     var servedNowhere: Int {
         Set(self.brokers.map(\.datacenter)).map { self.health(in: $0).offline }.min() ?? 0
     }
 
-    /// Partitions of which no copy was left that had all of them.
+    /// The number of partitions without any complete replica left.
     var lost: Int {
         self.placements.filter(\.isLost).reduce(0) { $0 + $1.partitions }
     }

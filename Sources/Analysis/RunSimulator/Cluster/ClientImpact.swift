@@ -3,35 +3,35 @@
 
 package import RunVocabulary
 
-/// What those whom the cluster serves had to bear, from the beginning of a rehearsal until the world has come to rest after it.
+/// The impact on the cluster's clients, from the start of a simulation until the cluster has settled.
 package struct ClientImpact: Hashable, Sendable {
-    /// How long members of ZooKeeper had no leader.
+    /// The total time for which ZooKeeper had no leader.
     package private(set) var leaderless = Milliseconds(0)
-    /// How long a partition had no replica that runs.
+    /// The total time for which some partition had no running replica.
     package private(set) var offline = Milliseconds(0)
-    /// How many such partitions there were at once.
+    /// The peak number of such partitions.
     package private(set) var mostOffline = 0
-    /// How things stand when nothing changes by itself any more: whether there is a leader, and partitions without one.
+    /// The state after the cluster has settled: whether it lacks a leader, and how many partitions are offline.
     package private(set) var endsLeaderless = false
     package private(set) var endsOffline = 0
 
-    /// When there was a leader and a replica of everything again, for the last time; nothing when there always was.
+    /// The last time at which service was restored, or `nil` if it was never interrupted.
     package private(set) var servedSince: Instant?
 
     private var since = Instant(milliseconds: 0)
-    /// Of the world that was looked at last.
+    /// The revision of the cluster that was last examined.
     private var revision: Int?
     private var isLeaderless = false
     private var nowOffline = 0
 
     package init() {}
 
-    /// Whether somebody goes without when nothing changes by itself any more.
+    /// Whether an outage remains after the cluster has settled.
     package var endsInOutage: Bool {
         self.endsLeaderless || self.endsOffline > 0
     }
 
-    /// The world may have changed at this moment.
+    /// Accounts for the time up to `moment`, at which the cluster may have changed.
     mutating func take(_ world: SimulatedCluster, at moment: Instant) {
         let passed = moment.elapsed(since: self.since).count
         if passed > 0 {
@@ -39,7 +39,7 @@ package struct ClientImpact: Hashable, Sendable {
             self.offline = Milliseconds(self.offline.count + (self.nowOffline > 0 ? passed : 0))
         }
         self.since = moment
-        // To look at every partition costs more than all else that happens in a rehearsal.
+        // Scanning all partitions is the most expensive part of a simulation.
         guard self.revision != world.revision else {
             return
         }

@@ -4,9 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// A snapshot of the KRaft controllers, dedicated or combined, and of who leads them.
+/// A snapshot of the KRaft controllers, dedicated or combined, and their leader.
 ///
-/// They have a leader as long as a majority of them votes. A controller that returns beside one that has the log catches up at once.
+/// They have a leader as long as a majority votes. A returning controller catches up at once if another has the log.
 struct ControllerQuorum: Sendable {
     static let role = RoleTraits.kraftController.name
 
@@ -57,13 +57,13 @@ struct ControllerQuorum: Sendable {
         !self.isEmpty && self.voters.allSatisfy(\.process.hasLostLog)
     }
 
-    /// Those that run with an empty disk beside one that has the log.
+    /// The controllers that run with an empty disk while another has the log.
     var catchingUp: [SimulatedCluster.Place] {
         let voting = self.voters.filter(\.votes)
         return voting.allSatisfy(\.process.hasLostLog) ? [] : voting.filter(\.process.hasLostLog).map(\.place)
     }
 
-    /// A quorum without a leader answers none of this.
+    /// The quorum's facts, which a quorum without a leader does not report.
     var facts: [String: Fact] {
         guard let leader = self.leader else {
             return [:]

@@ -3,23 +3,26 @@
 
 import RunVocabulary
 
-/// A pretend ZooKeeper ensemble: who runs, who leads, and whose data survives whom.
+/// A simulated ZooKeeper ensemble: its processes, its leader and its members' data.
 ///
-/// The rules are those that experiments with real servers showed:
-/// - an election needs a majority of the voters, and takes the highest (epoch, zxid, id) among those that take part;
-/// - an empty member votes like any other, so that two empty members of three can begin a history of their own at a low epoch;
-/// - who joins a leader takes over the leader's data whatever it had itself, unless its own epoch is higher than the leader's: then it
-///   does not get in, and its disk is left alone.
+/// The rules come from experiments with real servers:
 ///
-/// The ensemble neither waits nor draws: ``SimulatedCluster`` tells it when an election is over or a join is done.
+/// - An election needs a majority of the voters, and chooses the participant with the highest (epoch, zxid, id).
+/// - An empty member votes like any other, so two empty members of three can start a new history at a low epoch.
+/// - A joining member replaces its data with the leader's. If its own epoch is higher than the leader's, it cannot join
+///   and keeps its data.
+///
+/// The ensemble has no clock or randomness. ``SimulatedCluster`` tells it when an election or a join completes.
 struct Ensemble: Hashable, Sendable {
-    /// What a member holds on its disk.
+    /// The data on a member's disk.
     struct Tree: Hashable, Sendable {
         var epoch: Int64
         var zxid: Int64
-        /// Which beginning it goes back to: zero is the one everybody's data is in.
+        /// The history that the data descends from.
+        ///
+        /// Zero is the original one.
         var history: Int
-        /// The last transaction of the scenario's beginning that it contains.
+        /// The last transaction of the original history that it contains.
         var content: Int64
 
         static let original = 0
@@ -38,11 +41,11 @@ struct Ensemble: Hashable, Sendable {
         var process: SimulatedProcess
         var tree: Tree?
         var role = Role.looking
-        /// A join under way or refused is not begun again for the same leader.
+        /// The leader term in which a join was last attempted, so that it is not repeated.
         var triedTerm: Int?
     }
 
-    /// What ought to be planned next, as the world's clock is not here.
+    /// An event for the caller to schedule, because the ensemble has no clock.
     enum Plan: Hashable, Sendable {
         case election(round: Int)
         case join(index: Int, life: Int, term: Int)
@@ -52,7 +55,7 @@ struct Ensemble: Hashable, Sendable {
     private let znodes: Int
     private var round = 0
     private var isElecting = false
-    /// Counts leaders, so that a join that was planned under another one is dropped.
+    /// Counts leaders, so that a join that was scheduled under another leader is dropped.
     private var term = 0
     private var histories = 0
 
@@ -93,7 +96,7 @@ struct Ensemble: Hashable, Sendable {
 
     // MARK: Change
 
-    /// Puts a leader in place without a vote: what runs when the scenario begins has long been running.
+    /// Installs a leader without an election, because a scenario starts in a steady state.
     mutating func begin() {
         let electors = self.electors
         guard electors.count >= self.needed, let winner = electors.max(by: { self.vote(of: $0) < self.vote(of: $1) }),
@@ -108,7 +111,7 @@ struct Ensemble: Hashable, Sendable {
         }
     }
 
-    /// Draws the consequences of a change of processes and wires.
+    /// Applies the consequences of changed processes and connections.
     mutating func settle(_ notes: inout [String]) -> [Plan] {
         for index in self.members.indices where !self.members[index].process.isLively {
             self.members[index].role = .looking
@@ -219,7 +222,7 @@ struct Ensemble: Hashable, Sendable {
 
     static let loss = "the ensemble's znodes are lost: no member has them any more"
 
-    /// Whether a member has what the ensemble held in the beginning.
+    /// Whether any member still has the ensemble's original data.
     var holdsItsZnodes: Bool {
         self.members.contains { $0.tree?.history == Tree.original }
     }

@@ -5,9 +5,11 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What the scenario has probes told where the world has no physics.
+/// The scenario's scripted answers for probes that the model does not cover.
 extension SimulatedCluster {
-    /// The latest answer whose time has come; `node` is nothing when the engine itself is asked.
+    /// Returns the latest answer that is in effect.
+    ///
+    /// `node` is `nil` if the engine itself probes.
     func answer(of node: NodeName?, to question: ProbeRequest.Question) -> Scenario.Answer? {
         let elapsed = self.now.elapsed(since: Instant(milliseconds: 0))
         return self.answers.last { answer in

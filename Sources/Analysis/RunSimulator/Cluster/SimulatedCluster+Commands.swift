@@ -7,18 +7,18 @@ package import RunVocabulary
 import RunbookSource
 
 extension SimulatedCluster {
-    /// How a command will go, decided when it is sent.
+    /// The outcome of a command, decided when it is sent.
     package struct CommandBehavior: Hashable, Sendable {
-        /// Nothing when it does not end by itself.
+        /// `nil` if it never ends by itself.
         package var length: Milliseconds?
         package var report: CommandReport
-        /// Whether it brings about what it is for, at its end.
+        /// Whether its effect is applied when it ends.
         package var happens: Bool
         /// The fields of the result that have default values, because the scenario does not give them.
         var assumedFields: Set<String> = []
     }
 
-    /// How long we try to reach a host.
+    /// The connect timeout.
     private static let connectLimit = Milliseconds.seconds(10)
 
     /// Sends a command to its host.
@@ -70,7 +70,7 @@ extension SimulatedCluster {
         ]
     }
 
-    /// A request is answered as the scenario's answers say, else as one hopes.
+    /// Answers a request from the scenario's answers, or else with success.
     private func answer(_ request: Action.Request, of act: Action, after length: Milliseconds) -> CommandBehavior {
         let question = ProbeRequest.Question.http(url: request.url, port: nil, path: "")
         let answer = self.answer(of: nil, to: question)
@@ -142,7 +142,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Lets a command that came to its end have its effect.
+    /// Applies the effect of a completed command.
     package mutating func complete(_ act: Action) {
         self.applyScript(of: act)
         guard let place = act.target.flatMap({ self.place(of: $0) }), !act.isBesideTheNode(in: self.inventory) else {
@@ -173,7 +173,7 @@ extension SimulatedCluster {
         self.settle()
     }
 
-    /// Which verb of a service the command is, as the inventory spells it.
+    /// Returns the service verb that the command matches in the inventory.
     private func verb(of act: Action) -> ServiceVerb? {
         act.services(in: self.inventory).first?.verb
     }

@@ -5,11 +5,12 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What a probe would see, by the field names of ``ResultTypes``; what it could not see is left out.
+/// Computes probe results, keyed by the field names of ``ResultTypes``.
 ///
-/// A refused connection is a definite answer. Silence is none: only `problem` says what kept the probe from knowing.
+/// Facts that a probe could not see are omitted. A refused connection is a definite answer, but a timeout yields only a
+/// `problem`.
 extension SimulatedCluster {
-    /// Nothing is heard from the node, so that the probe ends by its timeout.
+    /// Whether the probe times out on this node.
     package func isSilent(_ node: NodeName, to question: ProbeRequest.Question) -> Bool {
         guard let place = self.place(of: node) else {
             return false
@@ -49,7 +50,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// The facts of a node as its monitor would find them out.
+    /// Returns a node's facts as its monitors would see them.
     package func observedFacts(of node: NodeName) -> [String: Fact] {
         guard let monitors = self.inventory[node]?.allMonitors else {
             return ["problem": .string("the scenario has no node '\(node)'")]
@@ -137,7 +138,7 @@ extension SimulatedCluster {
 }
 
 extension ProbeSpecification {
-    /// The question of one of the monitors that a scenario's nodes have.
+    /// The probe for one of the simulated nodes' monitors.
     fileprivate var simulatedQuestion: ProbeRequest.Question {
         switch self {
         case .tcp(let port): .tcp(port: port)
@@ -157,7 +158,9 @@ extension SimulatedProcess {
         self.isCut ? Self.silence : ["problem": .string("it speaks another protocol")]
     }
 
-    /// What connecting to its port shows; a frozen process's connections are taken by its host.
+    /// Returns the result of connecting to its port.
+    ///
+    /// The kernel still accepts connections for a frozen process.
     fileprivate func portFacts(isOpen: Bool) -> [String: Fact] {
         guard !self.isCut else {
             return Self.silence

@@ -4,7 +4,8 @@
 import RunVocabulary
 
 extension SimulatedCluster {
-    /// How things stand when the scenario begins, nodes that are alike together: `zk1 up; zk2, zk3 down without data; kafka1 up`.
+    /// A summary of the initial state that groups similar nodes, such as `zk1 up; zk2, zk3 down without data; kafka1
+    /// up`.
     var summary: String {
         let members = self.ensemble.members.map { member in
             let process = member.process.phase == .up ? "up" : "down"

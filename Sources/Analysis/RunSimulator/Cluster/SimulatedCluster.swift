@@ -4,12 +4,14 @@
 package import RunPlan
 package import RunVocabulary
 
-/// A pretend cluster with physics: elections, start times, replicas that catch up, faults that strike.
+/// A simulated cluster with elections, start times, replica catch-up and faults.
 ///
-/// The world is a value and has no clock: whoever drives it says how far time has gone. Everything that takes a varying time is drawn
-/// from one generator, so the same seed and the same treatment give the same world.
+/// It is a value without a clock, and its driver advances the time. All random durations come from one generator, so
+/// the same seed and the same inputs give the same behaviour.
 package struct SimulatedCluster: Sendable {
-    /// What happened in the world, seen from nowhere: no probe told it, and the run does not know it.
+    /// An event in the cluster, recorded for the timeline.
+    ///
+    /// The run does not see it.
     package struct Note: Hashable, Sendable {
         package var at: Instant
         package var text: String
@@ -40,7 +42,7 @@ package struct SimulatedCluster: Sendable {
     var ensemble: Ensemble { didSet { self.revision += 1 } }
     var group: BrokerGroup { didSet { self.revision += 1 } }
     var hosts: [SimulatedProcess] { didSet { self.revision += 1 } }
-    /// Another one whenever a probe might see something else.
+    /// A counter that changes whenever a probe result might change.
     private(set) var revision = 0
     var mishaps: [Scenario.CommandOverride]
     /// How many commands each step has run on each target.
@@ -54,7 +56,9 @@ package struct SimulatedCluster: Sendable {
     private(set) var queue = EventQueue<Change>()
     private var notes: [Note] = []
 
-    /// The nodes that are `cutOff` have long been so: the others lead and replicate without them.
+    /// Creates a cluster.
+    ///
+    /// The `cutOff` nodes start out partitioned, so the others lead and replicate without them.
     package init(_ scenario: Scenario, seed: UInt64, cutOff: [NodeName] = []) {
         self.inventory = scenario.cluster.inventory
         self.cluster = scenario.cluster
@@ -78,12 +82,12 @@ package struct SimulatedCluster: Sendable {
 
     // MARK: Time
 
-    /// When the world next changes by itself.
+    /// The time of the next scheduled change.
     package var nextMoment: Instant? {
         self.queue.nextMoment
     }
 
-    /// Lets everything happen that is due by then.
+    /// Applies all changes that are due by `moment`.
     package mutating func advance(to moment: Instant) {
         while let next = self.queue.nextMoment, next <= moment, let due = self.queue.take() {
             self.now = max(self.now, due.moment)
@@ -92,13 +96,13 @@ package struct SimulatedCluster: Sendable {
         self.now = max(self.now, moment)
     }
 
-    /// What happened since this was last asked, in order.
+    /// Removes and returns the notes since the last call, in order.
     package mutating func takeNotes() -> [Note] {
         defer { self.notes = [] }
         return self.notes
     }
 
-    /// What it was about to do by itself, for whoever decides when.
+    /// Removes and returns the scheduled changes, for a driver that controls their timing.
     mutating func takePlanned() -> [Change] {
         var changes: [Change] = []
         while let next = self.queue.take() {
@@ -149,7 +153,7 @@ package struct SimulatedCluster: Sendable {
         self.notes.append(Note(at: self.now, text: text, isHarm: false))
     }
 
-    /// Draws the consequences of a change of processes or wires.
+    /// Applies the consequences of changed processes and connections.
     mutating func settle() {
         var notes: [String] = []
         for plan in self.ensemble.settle(&notes) {
@@ -210,7 +214,7 @@ package struct SimulatedCluster: Sendable {
         case .member(let index):
             self.plan(.memberStarted(index: index, life: life), after: self.durations.startMember)
         case .broker(let index): self.beginStart(ofBroker: index)
-        // What it is the world does not know; its command takes as long as it takes.
+        // The model knows nothing about this service, so only its command takes time.
         case .host where self.startsHostsAtOnce: self.change(place) { $0.enter(.up) }
         case .host: break
         }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A server's process and the wire to it.
+/// A simulated server process and its network link.
 struct SimulatedProcess: Hashable, Sendable {
     enum Phase: Hashable, Sendable {
         case down
@@ -13,25 +13,27 @@ struct SimulatedProcess: Hashable, Sendable {
     private(set) var phase: Phase
     var isFrozen = false
     var isCut = false
-    /// Of a KRaft controller: it runs and answers probes, but cannot reach the other controllers.
+    /// For a KRaft controller, whether it runs and answers probes but cannot reach the other controllers.
     var isIsolated = false
-    /// It is Kafka's controller while it runs, where otherwise the first one is.
+    /// Whether it is preferred as Kafka's controller while it runs.
+    ///
+    /// Otherwise the first one is chosen.
     var isFavoured = false
-    /// Of a KRaft controller: its log was wiped, and it has not caught up since.
+    /// For a KRaft controller, whether its log was wiped and it has not caught up since.
     var hasLostLog = false
-    /// Counts its lives, so that what was planned for an earlier one is recognised and dropped.
+    /// The incarnation number, so that events scheduled for an earlier one are dropped.
     private(set) var life = 0
 
     init(_ phase: Phase) {
         self.phase = phase
     }
 
-    /// Whether it takes part in what its peers do.
+    /// Whether it is running and reachable by its peers.
     var isLively: Bool {
         self.phase == .up && !self.isFrozen && !self.isCut
     }
 
-    /// Another phase begins another life.
+    /// Changes the phase, which starts a new incarnation.
     mutating func enter(_ phase: Phase) {
         self.phase = phase
         self.life += 1

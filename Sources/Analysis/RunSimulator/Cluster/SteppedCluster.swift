@@ -6,13 +6,16 @@ package import RunPlan
 package import RunVocabulary
 import RunbookSource
 
-/// The simulator's world without its clock: what it would do by itself sooner or later happens when it is told to.
+/// The simulated cluster without its clock, in which spontaneous events happen on command.
 ///
-/// A way that the verifier found is an order of events, and is played here in that order. What the physics have not planned cannot be ordered.
+/// A verifier trace is a sequence of events, which is replayed here in order. Only events that the model has scheduled
+/// can be commanded.
 package struct SteppedCluster: Sendable {
     package enum Cue: Hashable, Sendable {
         case hasStarted(NodeName)
-        /// The winner is named where any might have the newest data.
+        /// An election.
+        ///
+        /// The winner is named if any member might have the newest data.
         case election(winner: NodeName?)
         case joins(NodeName)
         case catchesUp(NodeName)
@@ -25,7 +28,7 @@ package struct SteppedCluster: Sendable {
     /// Whether data was lost or forked.
     package private(set) var isHarmed = false
 
-    /// Takes a beginning for each node, in the order of the inventory.
+    /// Creates a cluster from one initial state for each node, in inventory order.
     package init(
         _ inventory: Inventory,
         _ beginnings: [NodeInitialState],
@@ -36,7 +39,7 @@ package struct SteppedCluster: Sendable {
         scenario.cluster.id = inventory.clusterID
         scenario.cluster.minInSyncReplicas = minInSyncReplicas
         scenario.cluster.plantedDefects = plantedDefects
-        // The cue says when a broker tries to register for the last time.
+        // The cue determines when a broker makes its last registration attempt.
         scenario.durations.registration = .zero
         for (node, beginning) in zip(inventory.nodes, beginnings) {
             scenario.cluster.add(node, beginning)
@@ -55,7 +58,9 @@ package struct SteppedCluster: Sendable {
         self.takeStock()
     }
 
-    /// Says who has long been the leader of its kind; before anything happens.
+    /// Sets the initial leader of the node's kind.
+    ///
+    /// Call it before any other event.
     package mutating func appoint(_ node: NodeName) {
         guard let place = self.world.place(of: node) else {
             return
@@ -137,7 +142,7 @@ package struct SteppedCluster: Sendable {
         self.takeStock()
     }
 
-    /// - Returns: whether the world was about to do that.
+    /// Performs a cue, and returns whether the model had scheduled it.
     package mutating func follow(_ cue: Cue) -> Bool {
         if case .hasStarted(let node) = cue, case .host(let index) = self.world.place(of: node) {
             defer { self.change([.host(index)]) { $0.enter(.up) } }
@@ -199,7 +204,7 @@ extension Scenario.Cluster {
             var member = Scenario.Member(name: node.name)
             (member.process, member.isVoter) = (process, node.isVoter)
             member.holding = beginning == .lost ? .lost : .intact
-            // The verifier's numbers, since its wrong answers are heard beside these.
+            // Use the verifier's numbers, because its injected wrong answers are compared with these.
             (member.epoch, member.zxid) = (1, 1 << 32 | (beginning == .behind ? 1 : 2))
             self.members.append(member)
         } else if node.has(.kafkaBroker) {

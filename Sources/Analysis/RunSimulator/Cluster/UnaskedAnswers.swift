@@ -5,9 +5,11 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Answers held against a runbook: one that nothing asks for is a slip of the pen.
+/// Checks scripted answers against a runbook.
+///
+/// An answer that no probe requests is probably a typo.
 extension Scenario.Answer {
-    /// The answers that no probe of the plan could ask for, with what it does ask.
+    /// Returns the answers that no probe of the plan can request, each with the probes that the plan does send.
     static func strangers(among answers: [Self], to plan: Plan) -> [(answer: Self, asked: [String])] {
         let probes = plan.states.flatMap(\.state.action.questions)
         return answers.compactMap { answer in
@@ -25,7 +27,7 @@ extension Scenario.Answer {
 }
 
 extension Scenario.Answer.Question {
-    /// Whether the probe may turn out to ask this, whatever the expressions in it give.
+    /// Whether the probe can match this answer for some values of its expressions.
     func mayFit(_ probe: ProbeSpecification) -> Bool {
         switch (self, probe) {
         case (.ssh(let words), .ssh(let command, _)):
@@ -41,7 +43,9 @@ extension Scenario.Answer.Question {
 }
 
 extension Scenario.Answer.Question {
-    /// Of an address that is put together only its end may be known.
+    /// Whether a URL template can match `place`.
+    ///
+    /// Only the end of a computed URL may be known.
     private static func mayBePlace(_ place: String, of address: Template) -> Bool {
         if let known = address.cel.soleLiteral {
             return self.isPlace(place, of: known)
@@ -64,7 +68,9 @@ extension ProbeCall<Template> {
 }
 
 extension PlanAction {
-    /// What the step asks the world, by itself or to verify its act; a request is answered like a probe of its address.
+    /// The step's probes, including that of its `verify`.
+    ///
+    /// A request counts as a probe of its URL.
     fileprivate var questions: [ProbeSpecification] {
         let verified = [self.acting?.verify?.probe].compactMap { $0 }
         switch self {
@@ -78,7 +84,7 @@ extension PlanAction {
 }
 
 extension ProbeSpecification {
-    /// As an answer would write the question, where it can be told.
+    /// The probe in the syntax of a scenario's answer, if it is known statically.
     fileprivate var askedText: String? {
         switch self {
         case .ssh(let command, _):
@@ -94,7 +100,9 @@ extension ProbeSpecification {
 }
 
 extension Template {
-    /// The word, if it is the same whatever the expressions in it give; of a program, what follows its folder is enough.
+    /// Returns the word if it is known statically.
+    ///
+    /// For a program, only the part after its directory must be known.
     fileprivate func knownWord(isProgram: Bool) -> String? {
         if let literal = self.cel.soleLiteral {
             return literal

@@ -5,7 +5,7 @@ import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// Mistakes in a scenario, and rehearsals that cannot be carried to an end.
+/// Diagnostics for invalid scenarios and for simulations that cannot finish.
 extension Diagnostic {
     package static func scenarioShape(_ what: String, needed: String, found node: YAMLNode) -> Self {
         Self(
@@ -192,7 +192,7 @@ extension Diagnostic {
         )
     }
 
-    // MARK: Rehearsals
+    // MARK: Simulations
 
     static func rehearsalDoesNotEnd(
         _ runbook: String,

@@ -3,13 +3,13 @@
 
 package import RunVocabulary
 
-/// How long something takes, which is drawn anew each time.
+/// A random duration, sampled each time that it is used.
 ///
-/// Without percentiles every length between the least and the most is as likely as any other. With them the lengths between two that are
-/// named are: half of them take at most `p50`, and five of a hundred more than `p95`, which is how things look that mostly go well.
+/// Without percentiles it is uniform over its range. With them it is uniform between adjacent percentiles: half of the
+/// samples are at most `p50`, and 5% exceed `p95`. That models operations that are usually fast.
 package struct DurationDistribution: Hashable, Sendable {
     private struct Part: Hashable, Sendable {
-        /// Of a hundred, how many lengths are of this part or an earlier one.
+        /// The cumulative percentage up to and including this part.
         let percent: UInt64
         let range: ClosedRange<Milliseconds>
     }
@@ -22,7 +22,9 @@ package struct DurationDistribution: Hashable, Sendable {
         self.parts = []
     }
 
-    /// The percentiles lie within the range and rise, which the reader of scenarios sees to.
+    /// Creates a distribution.
+    ///
+    /// The scenario reader guarantees that the percentiles increase and lie within the range.
     init(_ range: ClosedRange<Milliseconds>, percentiles: [(percent: UInt64, length: Milliseconds)]) {
         self.range = range
         var least = range.lowerBound
@@ -36,12 +38,12 @@ package struct DurationDistribution: Hashable, Sendable {
         Self(length...length)
     }
 
-    /// Whether drawing it takes a number from the generator.
+    /// Whether sampling it consumes a random number.
     var isDrawn: Bool {
         !self.parts.isEmpty || self.range.lowerBound < self.range.upperBound
     }
 
-    /// The part that a number of 64 bits falls into, and what is left of the number, which is as evenly spread.
+    /// Returns the part that a uniform 64-bit number selects, and a remainder that is still uniform.
     fileprivate func part(at number: UInt64) -> (range: ClosedRange<Milliseconds>, rest: UInt64)? {
         let (percent, rest) = number.multipliedFullWidth(by: 100)
         return self.parts.first { percent < $0.percent }.map { ($0.range, rest) }
@@ -49,7 +51,9 @@ package struct DurationDistribution: Hashable, Sendable {
 }
 
 extension SplitMix64 {
-    /// One that is always the same draws nothing.
+    /// Samples a duration.
+    ///
+    /// A constant one consumes no random number.
     package mutating func length(in length: DurationDistribution) -> Milliseconds {
         guard length.isDrawn else {
             return length.range.lowerBound
@@ -60,7 +64,9 @@ extension SplitMix64 {
         return range.lowerBound + Milliseconds(Int64(rest.multipliedFullWidth(by: width + 1).high))
     }
 
-    /// Whether what happens so often of a hundred times happens this time; what always does draws nothing.
+    /// Returns `true` with the given probability in percent.
+    ///
+    /// `nil` means always and consumes no random number.
     package mutating func happens(_ percent: Int?) -> Bool {
         guard let percent else {
             return true

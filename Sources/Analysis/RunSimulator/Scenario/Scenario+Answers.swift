@@ -6,28 +6,33 @@ package import RunVocabulary
 package import RunbookSource
 
 extension Scenario {
-    /// What a probe is told from some moment on, where no physics could say: programs of a site, services over HTTP, certificates, metrics.
+    /// A scripted probe answer that applies from some time on, for things that the model does not cover, such as site
+    /// programs, HTTP services, certificates and metrics.
     ///
-    /// Answers are given to questions, not to steps: a program that is asked twice tells two steps the same, as it would in the world.
+    /// Answers belong to probes and not to steps, so two steps that run the same program get the same answer.
     package struct Answer: Hashable, Sendable {
         package enum Question: Hashable, Sendable {
-            /// The command's first words; the program may stand without its folder.
+            /// The command's first words.
+            ///
+            /// The program's directory may be omitted.
             case ssh([String])
-            /// The path, or the whole address.
+            /// The path or the whole URL.
             case http(String)
-            /// Of a broker that answers: instead of what follows from its replicas.
+            /// Overrides the facts that a responding broker's replicas would give.
             case kafka
             /// Any other kind, with the text that ``ProbeSamples/subject`` describes.
             case generic(ProbeDescriptor, subject: String)
         }
 
         package var question: Question
-        /// Empty: whoever is asked.
+        /// The nodes that give this answer.
+        ///
+        /// Empty for all.
         package var nodes: [NodeName]
         package var from: Milliseconds
         /// By the field names of the probe's result.
         package var facts: [String: Fact]
-        /// Nothing is heard until the probe's time is up.
+        /// Whether the probe times out.
         package var isSilent: Bool
         /// It applies only while the asked node meets all of these.
         package var conditions: [NodeCondition] = []
@@ -52,7 +57,7 @@ extension Scenario {
 }
 
 extension Scenario.Answer.Question {
-    /// As the scenario writes it: `ssh: [lock, held]`.
+    /// The probe in scenario syntax, such as `ssh: [lock, held]`.
     var text: String {
         switch self {
         case .ssh(let words): "ssh: \(words.count == 1 ? words[0] : "[\(words.joined(separator: ", "))]")"
@@ -62,9 +67,9 @@ extension Scenario.Answer.Question {
         }
     }
 
-    /// Whether an answer names this address: all of it, or what follows the host.
+    /// Whether `place` matches a whole URL, or the part after its host.
     static func isPlace(_ place: String, of address: String) -> Bool {
-        // A path may have an address in it.
+        // A path may itself contain a URL.
         guard !address.hasPrefix("/"), let scheme = address.firstRange(of: "://") else {
             return place == address
         }
@@ -72,7 +77,9 @@ extension Scenario.Answer.Question {
         return place == address || place == (path.isEmpty ? "/" : path)
     }
 
-    /// Whether the words of a command begin with these; a word that cannot be told yet may be any.
+    /// Whether a command starts with these words.
+    ///
+    /// An unknown word matches any.
     package static func isBeginning(_ words: [String], of command: [String?]) -> Bool {
         let command = self.named(command)
         guard words.count <= command.count else {
@@ -86,7 +93,7 @@ extension Scenario.Answer.Question {
         }
     }
 
-    /// A text for `sh -c` goes by the word behind it, which is its `$0`: `[sh, -c, TEXT, has-room, /var/lib/kafka]` is `has-room`.
+    /// Names an `sh -c` script by its `$0`, so `[sh, -c, TEXT, has-room, /var/lib/kafka]` is `has-room`.
     static func named(_ command: [String?]) -> [String?] {
         let isText = command.count > 3 && command[0] == "sh" && command[1] == "-c"
         return isText ? Array(command.dropFirst(3)) : command

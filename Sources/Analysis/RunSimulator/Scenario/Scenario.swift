@@ -6,29 +6,29 @@ package import RunPlan
 package import RunVocabulary
 package import RunbookSource
 
-/// A pretend cluster and what befalls it: everything a rehearsal needs besides the runbook and a seed.
+/// A simulated cluster and its faults, which is all that a simulation needs besides the runbook and a random seed.
 package struct Scenario: Hashable, Sendable {
     package var name: String
     package var title: String?
-    /// Where the scenario's name stands, for what is wrong with it as a whole.
+    /// The position of the scenario's name, for diagnostics about the whole scenario.
     package var span: SourceSpan
     package var cluster = Cluster()
-    /// In the order of their moments.
+    /// The faults in time order.
     package var faults: [Fault] = []
     package var durations = Durations()
     /// Sorted by name.
     package var people: [Person] = []
     package var mishaps: [CommandOverride] = []
-    /// In the order of their moments.
+    /// The answers in time order.
     package var answers: [Answer] = []
     package var scripts: [Script] = []
     package var guardRails = GuardRailSettings()
     package var monitors = Monitors()
-    /// The guard rails of the daemon that starts the runbook; nothing rehearses the runbook alone.
+    /// The settings of the simulated daemon, or `nil` to simulate the runbook alone.
     package var watch: Watch?
     package var start = Start.onTrigger
     package var parameters: [Parameter] = []
-    /// When the rehearsal is given up.
+    /// The time limit of the simulation.
     package var until = Scenario.defaultLimit
 
     package static let defaultLimit = Milliseconds.minutes(6 * 60)
@@ -39,7 +39,7 @@ package struct Scenario: Hashable, Sendable {
     }
 
     package enum Start: Hashable, Sendable {
-        /// When a trigger of the runbook fires, as the monitors of the scenario see the world.
+        /// The run starts when one of its triggers fires on the monitors' results.
         case onTrigger
         case at(Milliseconds)
     }
@@ -70,16 +70,20 @@ extension Scenario {
         package var attributes: [NodeName: NodeAttributes] = [:]
         /// The declared roles, as in a configuration.
         package var roles: [RoleTraits] = []
-        /// How many znodes the tree has; a tree that was begun anew has ``emptyTree``.
+        /// The number of znodes.
+        ///
+        /// A newly created tree has ``emptyTree``.
         package var znodes = 137
-        /// Each has up to three replicas, on brokers that follow one another.
+        /// The number of partitions.
+        ///
+        /// Each has up to three replicas on consecutive brokers.
         package var partitions = 60
         /// Kafka's `min.insync.replicas`, with Kafka's default.
         package var minInSyncReplicas = 1
         /// Only tests set this.
         package var plantedDefects: Set<ProbeDefect> = []
 
-        /// What ZooKeeper itself keeps in a tree without anyone's data.
+        /// The number of ZooKeeper's own znodes in an otherwise empty tree.
         package static let emptyTree = 5
 
         package init() {}
@@ -105,7 +109,7 @@ extension Scenario {
         case down
     }
 
-    /// What a member holds on its disk when the scenario begins.
+    /// The initial state of a member's disk.
     package enum DiskContents: String, Hashable, Sendable, CaseIterable {
         case intact
         /// Intact, and behind the others.
@@ -119,7 +123,7 @@ extension Scenario {
         package var process = Process.up
         package var holding = DiskContents.intact
         package var epoch: Int64 = 3
-        /// Nothing: what fits the epoch and the holding.
+        /// `nil` derives the zxid from the epoch and the disk state.
         package var zxid: Int64?
         package var isVoter = true
         package var datacenter = ""
@@ -143,11 +147,13 @@ extension Scenario {
 }
 
 extension Scenario {
-    /// A node that is neither member nor broker: what is asked of it is answered by the scenario.
+    /// A node that is neither a member nor a broker.
+    ///
+    /// The scenario scripts its answers.
     package struct Host: Hashable, Sendable {
         package var name: NodeName
         package var roles: [String]
-        /// What its process is called, for commands that start or stop it.
+        /// The name of its service, for commands that start or stop it.
         package var service: String?
         package var process = Process.up
         package var datacenter = ""
@@ -159,7 +165,7 @@ extension Scenario {
     }
 }
 
-// MARK: What befalls it
+// MARK: Faults
 
 extension Scenario {
     package enum FaultKind: String, Hashable, Sendable, CaseIterable {
@@ -167,13 +173,15 @@ extension Scenario {
         case kill
         /// The process ends and its disk is empty.
         case wipe
-        /// Nobody reaches the node any more, neither we nor its peers.
+        /// The node becomes unreachable for both the engine and its peers.
         case cut
-        /// The process stands still: connections are taken, nothing is answered.
+        /// The process freezes.
+        ///
+        /// Connections are accepted but not answered.
         case hang
         /// Ends `cut`, `hang` and `isolate`; what was killed stays down.
         case heal
-        /// Somebody else starts the process.
+        /// The process is started outside the run.
         case start
         /// A KRaft controller keeps running and answering, but cannot reach the other controllers.
         case isolate
@@ -223,11 +231,11 @@ extension Scenario {
     }
 
     package struct Fault: Hashable, Sendable {
-        /// After the beginning.
+        /// The time since the start of the scenario.
         package var when: DurationDistribution
         package var kind: FaultKind
         package var nodes: [NodeName]
-        /// In how many of a hundred rehearsals it strikes; nothing means in all.
+        /// The probability in percent, or `nil` for always.
         package var chance: Int?
 
         package init(at moment: Milliseconds, _ kind: FaultKind, _ nodes: [NodeName]) {
@@ -236,13 +244,15 @@ extension Scenario {
             self.nodes = nodes
         }
 
-        /// The earliest moment.
+        /// The earliest possible time.
         package var at: Milliseconds {
             self.when.range.lowerBound
         }
     }
 
-    /// How long things take; a range is drawn from anew each time.
+    /// The durations of operations.
+    ///
+    /// A range is sampled each time.
     package struct Durations: Hashable, Sendable {
         package var startMember = DurationDistribution(Milliseconds.seconds(2)...Milliseconds.seconds(4))
         package var stopMember = DurationDistribution(Milliseconds.seconds(1)...Milliseconds.seconds(2))
@@ -256,10 +266,10 @@ extension Scenario {
         package var registration = Milliseconds.minutes(1)
         /// The time until brokers delete the records that a shortened retention no longer covers.
         package var retention = DurationDistribution(Milliseconds.minutes(1)...Milliseconds.minutes(6))
-        /// From the moment a broker takes connections until its replicas are in sync again.
+        /// The time from when a broker accepts connections until its replicas are in sync.
         package var catchUp = DurationDistribution(Milliseconds.seconds(10)...Milliseconds.seconds(60))
         package var election = DurationDistribution(Milliseconds(200)...Milliseconds(1_500))
-        /// A command on a host, besides what it brings about.
+        /// The duration of a command on a host, excluding its effect.
         package var command = DurationDistribution(Milliseconds(200)...Milliseconds(800))
         package var probe = DurationDistribution(Milliseconds(2)...Milliseconds(20))
         package var notice = DurationDistribution(Milliseconds(100)...Milliseconds(400))
@@ -271,16 +281,16 @@ extension Scenario {
         package enum Answer: String, Hashable, Sendable, CaseIterable {
             case grant
             case deny
-            /// Sleeps through it.
+            /// The approver never responds.
             case never
         }
 
         package var name: PersonName
         package var roles: [String]
         package var answer: Answer
-        /// From the moment the gate opens.
+        /// The delay after the gate opens.
         package var after: DurationDistribution
-        /// How often of a hundred times the person hears of it at all; nothing means always.
+        /// The probability in percent that the person sees the request, or `nil` for always.
         package var chance: Int?
 
         package init(
@@ -303,12 +313,12 @@ extension Scenario {
             case fails(status: Int, says: String)
             /// Does not end until it is stopped.
             case hangs
-            /// Is carried out, and nobody hears of it.
+            /// The command runs, but its result is lost.
             case doubtful
         }
 
         package var verb: String
-        /// The step whose commands they are; nothing means any.
+        /// The step that it applies to, or `nil` for any.
         package var step: Spanned<String>?
         /// If empty, the entry applies to every target and to local commands.
         package var nodes: [NodeName]
@@ -316,9 +326,9 @@ extension Scenario {
         package var stdout = ""
         /// The entry applies only to the step's nth command on a target, counted from one.
         package var attempt: Int?
-        /// How many times; nothing means always.
+        /// The number of times that it applies, or `nil` for always.
         package var times: Int?
-        /// How often of a hundred times such a command goes wrong, as long as it may; nothing means always.
+        /// The probability in percent that a matching command fails, or `nil` for always.
         package var chance: Int?
         /// It happens only while the node meets all of these.
         package var conditions: [NodeCondition] = []
@@ -335,7 +345,7 @@ extension Scenario {
     package struct Monitors: Hashable, Sendable {
         package var every = Milliseconds.seconds(15)
         package var timeout = Milliseconds.seconds(5)
-        /// How many looks in a row it takes to change one's mind.
+        /// The number of consecutive probe results needed to change a node's health.
         package var downAfter = 1
         package var upAfter = 1
 
@@ -343,22 +353,22 @@ extension Scenario {
     }
 }
 
-// MARK: The watch
+// MARK: The daemon
 
 extension Scenario {
-    /// What a live engine keeps to before it starts a runbook by itself.
+    /// The daemon settings that govern automatic starts.
     package struct Watch: Hashable, Sendable {
         package var askFrom: [Approver] = []
         package var askFor: Milliseconds
         package var cooldown: Milliseconds
         package var concurrentRuns: Int
         package var panicThreshold: Int
-        /// How long the watch goes on when a run has ended, to see what it starts next.
+        /// How long monitoring continues after a run has ended, to see what starts next.
         package var afterwards = Milliseconds.zero
-        /// What others send meanwhile.
+        /// The alerts that arrive during the scenario.
         package var alerts: [SentAlert] = []
 
-        /// As the daemon has it.
+        /// Creates the settings with the daemon's values.
         package init(_ settings: MonitorSettings = MonitorSettings()) {
             self.askFor = settings.askFor
             self.cooldown = settings.cooldown
@@ -368,14 +378,14 @@ extension Scenario {
     }
 
     package struct SentAlert: Hashable, Sendable {
-        /// After the beginning.
+        /// The time since the start of the scenario.
         package var when: DurationDistribution
         package var kind: PlanAlert.Kind
         package var name: String
         package var labels: [String: String] = [:]
     }
 
-    /// What the machine of the watch is given.
+    /// Returns the settings for the simulated daemon's state machine.
     func watchSettings(_ watch: Watch) -> MonitorSettings {
         var settings = MonitorSettings()
         settings.every = self.monitors.every

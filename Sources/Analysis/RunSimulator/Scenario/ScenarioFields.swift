@@ -6,7 +6,7 @@ package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// Collects what is wrong with a scenario while it is read.
+/// Collects a scenario's diagnostics while it is read.
 package final class ScenarioErrors {
     package private(set) var diagnostics: [Diagnostic] = []
 
@@ -28,7 +28,9 @@ package struct ScenarioFields {
     /// A caller replaces it if one key decides which others are valid.
     package var table: KeyTable
 
-    /// Nothing, and a diagnostic, when the node is no mapping; a value left out is an empty one.
+    /// Fails with a diagnostic if the node is not a mapping.
+    ///
+    /// A null value counts as an empty mapping.
     package init?(_ node: YAMLNode, what: String, keys: KeyTable, _ mistakes: ScenarioErrors) {
         self.table = keys
         self.what = what
@@ -62,7 +64,9 @@ package struct ScenarioFields {
         return node
     }
 
-    /// Whether a key that nobody knows was probably meant for this one, which is said of it by `finish`: one mistake, one message.
+    /// Whether an unknown key is probably a misspelling of this one.
+    ///
+    /// `finish` then reports it, so that one mistake gives one message.
     package func isMisspelt(_ key: String) -> Bool {
         self.pairs.contains {
             !self.table.contains($0.key.text) && DidYouMean.slip(for: $0.key.text, among: [key]) != nil
@@ -77,7 +81,7 @@ package struct ScenarioFields {
         }
     }
 
-    /// Reports the keys alone that were probably meant for one of these, where what else is there depends on it.
+    /// Reports only the misspellings of these keys, for mappings whose other keys depend on them.
     package func finish(onlyMisspellingsOf keys: [String]) {
         for pair in self.pairs where !self.table.contains(pair.key.text) {
             if DidYouMean.slip(for: pair.key.text, among: keys) != nil {
@@ -233,7 +237,7 @@ package struct ScenarioFields {
         )
     }
 
-    /// How often something happens, of a hundred times.
+    /// Reads a probability in percent.
     package func chance() -> Int? {
         self.take("chance").flatMap { self.int(of: $0, "chance") }.map { Int($0) }
     }

@@ -7,10 +7,10 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// The answers of a scenario: what is asked, who is asked, since when, and what is told.
+/// Reads a scenario's answers: the probe, the nodes, the start time and the facts.
 extension ScenarioReader {
 
-    /// In the order of their moments; of two with the same moment the later one in the file comes later.
+    /// Returns the answers in time order, with ties in file order.
     func answers(_ elements: [YAMLNode], _ nodes: [NodeName]) -> [Scenario.Answer] {
         // The sort must be stable, which the language does not promise.
         let answers = elements.compactMap { self.answer($0, nodes) }.enumerated()
@@ -28,7 +28,7 @@ extension ScenarioReader {
                 self.mistakes.report(.scenarioAnswer(found.map(\.0), at: node.span))
                 return nil
             }
-            // The keys of an answer depend on what is asked, so only the nearest one is told.
+            // The valid keys depend on the probe kind, so report only a misspelled kind.
             fields.finish(onlyMisspellingsOf: kinds)
             return nil
         }
@@ -58,7 +58,7 @@ extension ScenarioReader {
             facts["body"] = .string(fields.text("body") ?? "")
         default: facts = self.kafkaFacts(value)
         }
-        // Nobody is not everybody, and what could not be read has been reported.
+        // An empty list does not mean all nodes. Unreadable entries have already been reported.
         if targets?.isEmpty == true, !self.mistakes.diagnostics.hasErrors {
             self.mistakes.report(
                 .scenarioMissing("on", in: "the answer", at: node.span, help: "name a node, or remove the key")

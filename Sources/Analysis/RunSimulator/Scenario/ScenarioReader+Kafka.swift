@@ -31,7 +31,7 @@ extension ScenarioReader {
         }
     }
 
-    /// Reports the targets of a fault that cannot strike them.
+    /// Reports the targets that a fault does not apply to.
     func check(_ kind: Scenario.FaultKind, on targets: [NodeName], in cluster: Scenario.Cluster, at span: SourceSpan) {
         let (fitting, needed): ([NodeName], String)
         switch kind {

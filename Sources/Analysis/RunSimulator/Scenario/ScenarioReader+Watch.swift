@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `watch:`, with the words of the configuration's.
+/// Reads `watch:`, which uses the configuration's keys.
 extension ScenarioReader {
 
     func watch(_ node: YAMLNode) -> Scenario.Watch? {

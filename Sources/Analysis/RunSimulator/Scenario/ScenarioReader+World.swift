@@ -5,9 +5,9 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Worlds that cannot be: a rehearsal in one would show what never happens.
+/// Rejects impossible clusters, whose simulation would be misleading.
 extension ScenarioReader {
-    /// Looks at the scenario as a whole, once all of it could be read.
+    /// Validates the scenario as a whole, after all of it has been read.
     func checkWorld(_ scenario: Scenario, _ root: YAMLNode) {
         self.checkMembers(scenario.cluster, root["cluster"])
         self.checkTimeline(scenario, root["timeline"])
@@ -75,7 +75,7 @@ extension ScenarioReader {
 }
 
 extension Scenario.FaultKind {
-    /// Whether the two at one moment leave open what is so afterwards.
+    /// Whether the two faults contradict each other if they happen at the same time.
     fileprivate func isUndone(by other: Self) -> Bool {
         switch (self, other) {
         case (.kill, .start), (.start, .kill), (.wipe, .start), (.start, .wipe), (.cut, .heal), (.heal, .cut),

@@ -6,20 +6,19 @@ import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// Reads a scenario from YAML, and finds everything that is wrong with it in one pass.
+/// Reads a scenario from YAML, and reports all its errors in one pass.
 package struct ScenarioReader {
-    /// Above any cluster that is worth rehearsing, and small enough for each round of the monitors.
+    /// The maximum number of nodes, which keeps each monitoring round affordable.
     static let nodeLimit = 1_000
 
-    /// What holds the scenario: a file of its own, or something that says more besides.
+    /// The document that contains the scenario: its own file, or one with further keys.
     package struct Form: Sendable {
-        /// As messages call it.
+        /// The document's name in messages.
         package var what: String
-        /// The key of its name.
         package var nameKey: String
         /// The accepted keys, including those that the caller reads.
         package var keys: KeyTable
-        /// What to do when the name is missing.
+        /// The help text for a missing name.
         package var help: String
 
         package init(what: String, nameKey: String, keys: KeyTable, help: String) {
@@ -44,7 +43,9 @@ package struct ScenarioReader {
         self.form = form
     }
 
-    /// - Returns: no scenario when something is wrong with it, because a rehearsal of another world would mislead.
+    /// Reads a scenario.
+    ///
+    /// - Returns: No scenario if it has any error, because simulating a different cluster would mislead.
     package static func read(
         _ root: YAMLNode,
         as form: Form = .file
@@ -131,7 +132,7 @@ package struct ScenarioReader {
         return cluster
     }
 
-    /// `3`, or a mapping of names to what is special about them.
+    /// Reads a node count such as `3`, or a mapping from names to their attributes.
     private func nodes<Server>(
         _ key: String,
         prefix: String,
@@ -233,7 +234,7 @@ package struct ScenarioReader {
         }
     }
 
-    // MARK: What happens
+    // MARK: Events
 
     private func faults(_ node: YAMLNode, _ cluster: Scenario.Cluster) -> [Scenario.Fault] {
         guard let fields = ScenarioFields(node, what: "an entry of the timeline", keys: .fault, self.mistakes) else {

@@ -4,7 +4,7 @@
 import RunPlan
 import RunbookSource
 
-/// Selections of the runbook that the scenario has no node for.
+/// Finds the runbook's selections that match no node of the scenario.
 extension Simulation {
     func emptySelections() -> [Diagnostic] {
         self.plan.selections.compactMap { selection in
@@ -19,7 +19,7 @@ extension Simulation {
 }
 
 extension Plan {
-    /// Whether a condition of the runbook asks if the selection is empty, so that an empty one is no surprise to it.
+    /// Whether a condition tests the selection for emptiness, so that an empty one is expected.
     fileprivate func reckonsWithNone(of selection: String) -> Bool {
         let conditions = self.states.flatMap { _, state -> [Expression] in
             guard case .choose(let action) = state.action else {

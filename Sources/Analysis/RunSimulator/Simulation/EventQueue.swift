@@ -3,15 +3,15 @@
 
 package import RunVocabulary
 
-/// What is going to happen, ordered by moment and, within a moment, by when it was put in.
+/// The future events, ordered by time and then by insertion.
 ///
-/// A binary heap; the sequence number makes the order total, so that two rehearsals never differ. The events lie beside it, so that only
-/// numbers are moved about in it.
+/// It is a binary heap whose sequence numbers make the order total, so simulations are deterministic. The events are
+/// stored separately, so that the heap moves only small entries.
 package struct EventQueue<Event: Sendable>: Sendable {
     private struct Entry: Sendable {
         let moment: Instant
         let sequence: Int
-        /// Where the event lies.
+        /// The event's index in `events`.
         let slot: Int
 
         func isBefore(_ other: Entry) -> Bool {
@@ -70,7 +70,7 @@ package struct EventQueue<Event: Sendable>: Sendable {
         return (first.moment, event)
     }
 
-    /// What is left keeps its order.
+    /// Removes the matching events and keeps the order of the rest.
     package mutating func removeAll(where isGone: (Event) -> Bool) {
         var left: [Entry] = []
         for entry in self.heap {
@@ -90,7 +90,7 @@ package struct EventQueue<Event: Sendable>: Sendable {
         self.heap.filter { self.events[$0.slot].map(wanted) ?? false }.map(\.moment).min()
     }
 
-    /// Puts an entry at the top and lets it go down to its place.
+    /// Puts an entry at the root and sifts it down.
     private mutating func sink(_ entry: Entry) {
         var place = 0
         while true {

@@ -6,20 +6,20 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Whether the monitors see what they saw before, so that looking again tells nobody anything.
+/// Detects when the monitors' results have stopped changing, so that rounds can be skipped.
 struct IdleFastForward: Sendable {
     private struct Sight: Sendable {
         var facts: [String: Fact]
         var health: Fact?
     }
 
-    /// By the places of ``MonitoredNodes``.
+    /// The last results, by ``MonitoredNodes`` index.
     private var last: [Int: Sight] = [:]
     private var hasChanged = false
-    /// How many rounds in a row showed of every node what the round before it showed.
+    /// The number of consecutive rounds in which no result changed.
     private(set) var rounds = 0
 
-    /// Takes in what a look showed, with what is thought of the node.
+    /// Records a probe result and the node's health.
     mutating func see(_ place: Int, _ facts: [String: Fact], _ health: Fact?) {
         guard let last = self.last[place], last.health == health, last.facts == facts else {
             self.last[place] = Sight(facts: facts, health: health)
@@ -28,7 +28,7 @@ struct IdleFastForward: Sendable {
         }
     }
 
-    /// Something happened in the world: what was seen before says nothing of the next look.
+    /// Records a change in the cluster, after which earlier results no longer predict the next.
     mutating func isDisturbed() {
         self.hasChanged = true
     }
@@ -39,16 +39,17 @@ struct IdleFastForward: Sendable {
     }
 }
 
-/// Rounds of the monitors that are passed over.
+/// Skips idle monitoring rounds.
 extension Simulation {
-    /// Rounds that are driven before anything else happens: what was seen is then as fresh as if none had been passed over.
+    /// The number of rounds that are still simulated before the next event, so that facts are as fresh as without
+    /// skipping.
     private static let driven: Int64 = 2
 
-    /// How many rounds from this one on would show nothing new and change nobody's mind.
+    /// The number of rounds from now that would change neither a result nor a node's health.
     ///
-    /// The world changes at its own moments and at those of the queue, and has not since the last looks. Up to the next of them every look shows what
-    /// the last one showed, and the opinion of a node and the verdict on a trigger depend on nothing else, once each node has been seen so as often as it takes to change
-    /// one's mind.
+    /// The cluster changes only at scheduled times, and has not changed since the last probes. Until the next such
+    /// time, every probe repeats its result. Once the hysteresis has settled, health and trigger verdicts depend on
+    /// nothing else.
     var skippedRounds: Int64 {
         let monitors = self.scenario.monitors
         guard self.skipsQuietTime, self.machine == nil, self.quiet.rounds > max(monitors.downAfter, monitors.upAfter),
@@ -66,7 +67,7 @@ extension Simulation {
         return max(0, next.elapsed(since: self.now).count / monitors.every.count - Self.driven)
     }
 
-    /// Draws what the looks would have drawn, so that the later ones draw the same as if these had been driven.
+    /// Consumes the random numbers that the skipped probes would have drawn, so that later draws are unaffected.
     mutating func passOver(_ rounds: Int64) {
         if self.scenario.durations.probe.isDrawn {
             self.generator.skip(UInt64(rounds) * UInt64(self.monitored.names.count))
@@ -76,7 +77,7 @@ extension Simulation {
 }
 
 extension PlanTrigger {
-    /// Whether the same facts may be judged otherwise at another moment.
+    /// Whether the condition depends on time, so that the same facts can give another result later.
     fileprivate var readsTime: Bool {
         ["observed_at", "elapsed"].contains { word in self.expressions.contains { $0.text.contains(word) } }
     }

@@ -4,12 +4,12 @@
 import RunPlan
 import RunVocabulary
 
-/// The nodes that monitors look at, by number, and what a look at each of them shows.
+/// The monitored nodes by index, with the cached probe result of each.
 ///
-/// What it shows is worked out again when the world has changed; until then every look shows the same.
+/// The results are recomputed only when the cluster has changed.
 struct MonitoredNodes: Sendable {
     struct Sight: Sendable {
-        /// Nothing is heard until the look's time is up.
+        /// Whether the probe times out.
         let isSilent: Bool
         let facts: [String: Fact]
     }
@@ -29,7 +29,9 @@ struct MonitoredNodes: Sendable {
         self.places[node]
     }
 
-    /// The world is not changed; it is large, and would be copied for whoever only reads it.
+    /// Returns a node's probe result.
+    ///
+    /// `world` is `inout` only to avoid a copy, and is not changed.
     mutating func sight(of place: Int, in world: inout SimulatedCluster) -> Sight {
         if self.revision != world.revision {
             self.revision = world.revision
@@ -38,7 +40,7 @@ struct MonitoredNodes: Sendable {
         if let sight = self.sights[place] {
             return sight
         }
-        // No answer of the scenario fits what monitors ask, so that nothing here changes with time alone.
+        // The scenario's scripted answers never match monitor probes, so nothing here changes with time alone.
         let name = self.names[place]
         let isSilent = world.areMonitorsSilent(of: name)
         let sight = Sight(

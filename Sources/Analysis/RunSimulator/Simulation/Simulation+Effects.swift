@@ -6,7 +6,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What the machine asks for, carried out in the pretend world.
+/// Executes the machine's effects in the simulated cluster.
 extension Simulation {
     mutating func perform(_ effect: RunEffect) {
         switch effect {
@@ -21,14 +21,15 @@ extension Simulation {
         case .tell(let notice): self.tell(notice)
         case .note(let note): self.record(note)
         case .finish(let outcome, let reason):
-            // A run that succeeded may still remember why it once took a turn; that is no reason for its success.
+            // A successful run may still hold the reason for an earlier branch, which is not the reason for its
+            // success.
             let why = reason.isEmpty || outcome == .succeeded ? "" : ": \(reason)"
             self.note(.end, outcome.rawValue + why)
             self.endRun(.ended(outcome, reason: reason))
         }
     }
 
-    // MARK: Acts
+    // MARK: Actions
 
     mutating func begin(_ act: Action) {
         self.handle(.began(act.effect, at: self.now))
@@ -95,7 +96,7 @@ extension Simulation {
         self.queue.add(.ends(effect), at: moment)
     }
 
-    // MARK: People
+    // MARK: Approvers
 
     private mutating func open(_ gate: Gate) {
         self.gates[gate.step] = gate
@@ -111,7 +112,7 @@ extension Simulation {
     }
 
     mutating func vote(at step: StepKey, _ person: Scenario.Person) {
-        // Whoever comes too late finds the gate closed and does not answer.
+        // A late approver finds the gate closed and does not vote.
         guard let gate = self.gates[step] else {
             return
         }
@@ -147,7 +148,7 @@ extension Simulation {
         case .retrying(let key, let target, let attempt, let moment, let reason):
             let wait = moment.elapsed(since: self.now).rounded
             self.note(.note, step: key, target: target, "attempt \(attempt) in \(wait) (last attempt: \(reason))")
-        // What is waited for was said when the step was entered.
+        // The wait was already described when the step was entered.
         case .waiting: break
         case .halted(let key, let reason): self.note(.note, step: key, "stopping early: \(reason)")
         case .chose(let key, let branch): self.choice = (key, branch)
@@ -178,7 +179,7 @@ extension Simulation {
         self.trace(.entered(key))
         self.verbs[key] = (verb, self.now)
         switch verb {
-        // What these do is said by a line of its own.
+        // These verbs produce their own timeline lines.
         case "choose", "notify", "finish", "set": break
         case "run" where title == nil: break
         case "wait" where title == nil: self.note(.step, step: key, self.awaited(at: key))

@@ -10,7 +10,8 @@ import RunVocabulary
 extension Simulation {
     /// The guard rails of a run that is about to start.
     func makeAdmission(for binding: RunBinding) -> Admission {
-        // Without a watch nobody is asked, and a runbook for mass failures is simulated as if the approvers had agreed.
+        // Without a simulated daemon there is no entry gate, so a mass-failure runbook is simulated as if it had been
+        // approved.
         let isAgreed = binding.plan.isForMassFailure && (self.watch == nil || binding.plan.asksWhetherToBegin)
         return Admission(
             binding,

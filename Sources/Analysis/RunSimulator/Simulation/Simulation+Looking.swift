@@ -6,13 +6,13 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Probes of the run: what is seen, and when the answer comes in.
+/// Simulates the run's probes: their results and their latency.
 extension Simulation {
     // MARK: Probes of the run
 
     mutating func ask(_ request: RequestID, _ order: ProbeRequest) {
         guard !order.targets.isEmpty else {
-            // Of the engine's own surroundings nothing is pretended but what the scenario says.
+            // Probes without a target get only the answers that the scenario scripts.
             let facts = self.world.scriptedFacts(of: nil, asking: order.question)
             self.looks[request] = Look(
                 order: order,
@@ -33,7 +33,7 @@ extension Simulation {
     }
 
     mutating func observe(_ request: RequestID, nodes: [NodeName]) {
-        // The order's question is each node's own; only its time limit is used.
+        // Each node uses its own monitor's probe, so only the request's timeout matters.
         let order = ProbeRequest(question: .tcp(port: ""), targets: nodes, timeout: Inventory.lookTimeout)
         self.looks[request] = Look(order: order, isObservation: true, began: self.now, missing: nodes.count)
         for node in nodes {
@@ -44,7 +44,9 @@ extension Simulation {
         }
     }
 
-    /// An answer that takes longer than it may is none.
+    /// Schedules a target's answer.
+    ///
+    /// An answer slower than the timeout counts as a timeout.
     private mutating func ask(_ node: NodeName, _ request: RequestID, within timeout: Milliseconds) {
         let latency = self.latency()
         self.queue.add(
@@ -53,7 +55,7 @@ extension Simulation {
         )
     }
 
-    /// The moment at which the target's answer is made, or would have been.
+    /// Computes a target's answer at the time when it arrives or times out.
     mutating func look(_ request: RequestID, at node: NodeName) {
         guard let look = self.looks[request] else {
             return
@@ -87,7 +89,7 @@ extension Simulation {
             return
         }
         var facts = facts
-        // What does not go through the silent port can still be seen, as a disk can over SSH.
+        // Checks that bypass the silent port still work, such as reading the disk over SSH.
         if !look.isObservation, facts == SimulatedProcess.silence {
             facts = self.world.facts(of: node, asking: look.order.question)
         }

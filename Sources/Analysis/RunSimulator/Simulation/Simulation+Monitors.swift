@@ -6,9 +6,9 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Monitors and triggers of a runbook that is rehearsed alone.
+/// The monitors and triggers of a runbook that is simulated without the daemon.
 extension Simulation {
-    // MARK: Looks
+    // MARK: Probes
 
     mutating func beginMonitorRound() {
         self.quiet.roundBegins()
@@ -105,7 +105,7 @@ extension Simulation {
 }
 
 extension Scenario.Monitors {
-    /// Three rounds without an answer, and what was seen before says nothing any more.
+    /// The age at which facts become stale: three rounds plus the timeout.
     var staleAfter: Milliseconds {
         self.every * 3 + self.timeout
     }

@@ -6,26 +6,29 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// The daemon's watch in a rehearsal, and what it is told of the runs that it starts.
+/// The daemon's monitor in a simulation, and the state of the runs that it starts.
 ///
-/// A class, although one rehearsal has one: whoever reads a field of a large optional structure copies all of it first, which cost more than the look.
+/// It is a class because reading a field of a large optional struct copies all of it, which cost more than the probe
+/// itself.
 final class SimulatedDaemon {
     var machine: MonitorMachine
-    /// How long it goes on when a run has ended.
+    /// How long monitoring continues after a run has ended.
     let afterwards: Milliseconds
-    /// The alarm that counts.
+    /// The current wake-up time.
+    ///
+    /// Earlier alarms are obsolete.
     var alarm: Instant?
     var hasBegun = false
     var lastDecision: Decision.Kind?
-    /// What each node was last seen like, by the places of ``MonitoredNodes``.
+    /// The last facts of each node, by ``MonitoredNodes`` index.
     var seen: [[String: Fact]]
     var runCount = 0
-    /// How many alerts there were.
+    /// The number of the last alert.
     var lastAlert: Int64 = 0
     var isAsking = false
-    /// Whether the run has sent something that changes the world.
+    /// Whether the run has sent a mutating action.
     var hasActed = false
-    /// How the last run ended, and when, until the next one begins.
+    /// The outcome and end time of the last run, until the next one starts.
     var lastEnd: (ending: SimulationResult.Ending, at: Instant)?
 
     init(machine: MonitorMachine, afterwards: Milliseconds, alarm: Instant, nodes: Int) {
@@ -35,13 +38,13 @@ final class SimulatedDaemon {
         self.seen = Array(repeating: [:], count: nodes)
     }
 
-    /// Whether something asks for the runbook, and a guard rail is why it does not start.
+    /// Whether a guard rail is suppressing a triggered start.
     var isHeldBack: Bool {
         self.lastDecision == .held || self.lastDecision == .refused
     }
 }
 
-/// Looks, triggers and guard rails as a live engine has them, and one run after the other.
+/// Simulates the daemon's probes, triggers and guard rails, with one run at a time.
 extension Simulation {
     // MARK: Time
 
@@ -51,7 +54,7 @@ extension Simulation {
         }
         let settings = self.scenario.watchSettings(watch)
         var inventory = self.world.inventory.pretendingClusters(of: self.plan)
-        // The simulated cluster merges the monitors of a node itself, so the watch sees one.
+        // The simulated cluster merges a node's monitors itself, so the daemon sees only one.
         inventory.nodes = inventory.nodes.map { node in
             var node = node
             node.monitors = nil
@@ -76,7 +79,7 @@ extension Simulation {
         }
     }
 
-    /// What somebody else sends, as the store would number it.
+    /// Accepts an external alert, and numbers it as the store would.
     mutating func take(_ sent: Scenario.SentAlert) {
         let number = (self.watch?.lastAlert ?? 0) + 1
         self.watch?.lastAlert = number
@@ -111,7 +114,7 @@ extension Simulation {
         self.queue.add(.watchWakes(alarm), at: alarm)
     }
 
-    // MARK: Looks
+    // MARK: Probes
 
     mutating func tellWatch(ofLookAt place: Int, _ facts: [String: Fact]) {
         self.watch?.seen[place] = facts
@@ -127,7 +130,7 @@ extension Simulation {
                 self.queue.add(.monitored(place, silent: false), at: self.now + self.latency())
             }
         case .start(let launch): self.start(launch)
-        // Nobody asks for a run by hand in a rehearsal.
+        // Simulations have no manual runs.
         case .carryOut, .decline: break
         case .accept(let wishes): self.accept(wishes)
         case .answer(_, let text): self.note(.trigger, text)
@@ -153,7 +156,7 @@ extension Simulation {
         self.start(run, of: launch.plan, launch.parameters)
     }
 
-    /// What comes at a time of the runbook, as the store would number it.
+    /// Accepts cron occurrences, and numbers them as the store would.
     private mutating func accept(_ wishes: [RunRequest]) {
         let first = (self.watch?.lastAlert ?? 0) + 1
         self.watch?.lastAlert += Int64(wishes.count)
@@ -199,7 +202,9 @@ extension Simulation {
 
     // MARK: Runs
 
-    /// The run has come to its end; under a watch others may follow.
+    /// Ends the current run.
+    ///
+    /// With a simulated daemon, further runs may follow.
     mutating func endRun(_ ending: SimulationResult.Ending) {
         if let start = self.runs.popLast()?.startedAt {
             self.runs.append(SimulationResult.Run(startedAt: start, endedAt: self.now, ending: ending))
@@ -218,7 +223,7 @@ extension Simulation {
         }
     }
 
-    /// Says whether the run waits for people, and that it has ended.
+    /// Reports to the daemon whether the run waits for approval or has ended.
     mutating func tellWatchOfRun() {
         guard let isAsking = self.watch?.isAsking, let run = self.machine?.binding.run else {
             return
@@ -233,7 +238,7 @@ extension Simulation {
         }
     }
 
-    /// What was on its way to the run reaches nobody: the next one numbers its questions anew.
+    /// Discards the run and its pending events, because the next run reuses the request ids.
     private mutating func forgetRun() {
         self.machine = nil
         self.runWakesAt = nil

@@ -7,28 +7,31 @@ package import RunPlan
 import RunVocabulary
 package import RunbookSource
 
-/// Drives one run of a plan through a scenario, in virtual time.
+/// Simulates a run of a plan in a scenario, in virtual time.
 ///
-/// It drives the ``RunMachine`` that the daemon drives, by the same rules: an event is handled before its effects begin, an act is
-/// bracketed by `began` and `ended`, and `clockReached` comes when the machine asked for it. Only the world is pretended, and time
-/// jumps from one event to the next. The same plan, scenario and seed give the same result, byte for byte.
+/// It drives the same ``RunMachine`` as the daemon, by the same rules: an event is handled before its effects start, an
+/// action is bracketed by `began` and `ended`, and `clockReached` arrives when the machine requested it. Only the
+/// cluster is simulated, and time jumps from event to event. The same plan, scenario and seed give byte-identical
+/// results.
 ///
-/// What a live engine does around a run is rehearsed where the scenario has a `watch`: then the ``MonitorMachine`` of the daemon starts the run, within its
-/// guard rails, and people are asked first where a live engine asks them. Without one the runbook is rehearsed alone. Either way every action passes
-/// the live engine's ``Admission``. Locks are not rehearsed.
+/// If the scenario has a `watch`, the daemon's ``MonitorMachine`` starts the run, subject to its guard rails and
+/// approvals. Otherwise the runbook is simulated alone. In both cases every action passes the live engine's
+/// ``Admission``. Locks are not simulated.
 package struct Simulation {
-    /// What comes to the driver, besides what the world does by itself and what the machine's clock asks for.
+    /// An event for the driver, other than the cluster's own changes and the machine's timers.
     ///
-    /// Nearly all of them are looks of the monitors; the large ones lie elsewhere, so that those stay small.
+    /// Nearly all are monitor probes, so the large cases are indirect to keep those small.
     enum DriverEvent: Sendable {
         indirect case fault(Scenario.Fault)
         case start
         case monitorRound
-        /// The watch wants to be woken; an alarm that was set anew is not meant any more.
+        /// The daemon's alarm.
+        ///
+        /// It is ignored if the alarm has since been reset.
         case watchWakes(Instant)
         case watchEnds(afterRun: Int)
         indirect case sent(Scenario.SentAlert)
-        /// The place is that of ``MonitoredNodes``.
+        /// A monitor probe of the node at this ``MonitoredNodes`` index.
         case monitored(Int, silent: Bool)
         case looked(RequestID, NodeName)
         case silence(RequestID, NodeName)
@@ -39,12 +42,15 @@ package struct Simulation {
         indirect case told(Notice)
     }
 
-    /// Far above what six hours of a second-by-second wait need.
+    /// The maximum number of events, far above what a six-hour wait with one probe per second needs.
     private static let eventLimit = 2_000_000
-    /// So many may come at once, and so many more for each node and second: whoever needs more rests too little, and is told so soon.
+    /// A rate limit on events: an initial burst, plus `pace` per node and second.
+    ///
+    /// It reports a busy loop early.
     private static let burst = 100_000
     private static let pace: Int64 = 20
-    /// More changes than starts, elections and catching up of a thousand nodes are.
+    /// The maximum number of changes while the cluster settles, which exceeds the starts, elections and catch-ups of a
+    /// thousand nodes.
     private static let restLimit = 10_000
 
     let plan: Plan
@@ -52,22 +58,26 @@ package struct Simulation {
     let seed: UInt64
     let parameters: [String: Fact]
     var world: SimulatedCluster
-    /// People, wires and monitors; apart from the world's own, so that looking more often does not change the world.
+    /// The generator for approvers, network delays and monitors.
+    ///
+    /// It is separate from the cluster's, so that more probes do not change the cluster's behaviour.
     var generator: SplitMix64
     var queue = EventQueue<DriverEvent>()
     var now = Instant(milliseconds: 0)
     var machine: RunMachine?
-    /// When the run's own clock is due; asked once after each event, since the machine goes through all of its steps for it.
+    /// The run's next wake-up time.
+    ///
+    /// It is cached after each event, because computing it visits all running steps.
     var runWakesAt: Instant?
     var runs: [SimulationResult.Run] = []
     var watches: [TriggerEvaluator] = []
-    /// What each of them said last.
+    /// The last finding of each trigger.
     var findings: [TriggerEvaluator.Finding] = []
     var monitor: HealthModel
     var monitored: MonitoredNodes
-    /// The daemon's watch, where the scenario has one.
+    /// The simulated daemon, if the scenario has one.
     var watch: SimulatedDaemon?
-    /// Whether rounds of the monitors that would show nothing new are passed over.
+    /// Whether idle monitoring rounds are skipped.
     var skipsQuietTime = true
     var quiet = IdleFastForward()
     var admission: Admission?
@@ -82,17 +92,19 @@ package struct Simulation {
     var stepReads: [StepName: [StepReads]] = [:]
     var assumptions: [String] = []
     private var moments: [SimulationResult.Moment] = []
-    /// Whether a person's answer is being taken in, which tells a gate that was answered from one that was not.
+    /// Whether a vote is being handled, which distinguishes an answered gate from one that timed out.
     private(set) var isHandlingVote = false
     var verbs: [StepKey: (verb: String, since: Instant)] = [:]
-    /// What a `choose` decided, until the step that it leads to is entered.
+    /// The decision of a `choose`, kept until its destination step is entered.
     var choice: (step: StepKey, because: String)?
     private(set) var ending: SimulationResult.Ending?
     private var isRunaway = false
-    /// Counted only when somebody asks, since it looks at every partition whenever anything happens.
+    /// The client impact.
+    ///
+    /// It is measured only on request, because it scans every partition after each event.
     private var toll: ClientImpact?
 
-    /// A probe whose answers are coming in.
+    /// A probe that is waiting for answers.
     struct Look: Sendable {
         let order: ProbeRequest
         let isObservation: Bool
@@ -122,12 +134,12 @@ package struct Simulation {
         self.monitor = HealthModel(downAfter: scenario.monitors.downAfter, upAfter: scenario.monitors.upAfter)
     }
 
-    /// Rehearses one run.
+    /// Simulates one run.
     ///
-    /// What is `given` are parameters by name, as text; they override those of the scenario. What it cost is counted if asked for. Time in which the
-    /// monitors see what they saw before is passed over, which changes nothing but how long a rehearsal takes.
+    /// `given` holds parameter texts by name, which override the scenario's. The client impact is measured only on
+    /// request. Skipping idle monitoring rounds affects only the speed.
     ///
-    /// - Returns: what happened, and what kept the rehearsal from being one; no result when the parameters do not fit.
+    /// - Returns: The result and any diagnostics. There is no result if the parameters are invalid.
     package static func run(
         _ plan: Plan,
         in scenario: Scenario,
@@ -148,12 +160,14 @@ package struct Simulation {
         return (rehearsal.result, diagnostics)
     }
 
-    /// What a scenario says that the runbook knows nothing of, without rehearsing anything.
+    /// Returns the mismatches between a scenario and a plan, without simulating.
     package static func misfits(of scenario: Scenario, with plan: Plan) -> [Diagnostic] {
         self.prepare(plan, in: scenario, seed: 1, given: [:]).diagnostics
     }
 
-    /// A rehearsal that can begin, with what does not fit; nothing when it cannot.
+    /// Prepares a simulation and returns it with any diagnostics.
+    ///
+    /// The simulation is `nil` if it cannot start.
     private static func prepare(
         _ plan: Plan,
         in scenario: Scenario,
@@ -164,7 +178,7 @@ package struct Simulation {
         guard let parameters else {
             return (nil, diagnostics)
         }
-        // Alerts and times need a watch that takes them.
+        // Alert and cron triggers need a simulated daemon.
         let hasTrigger = !plan.triggers.isEmpty || scenario.watch != nil && !(plan.alerts ?? []).isEmpty
         if scenario.start == .onTrigger, !hasTrigger {
             return (nil, diagnostics + [.noTrigger(plan.runbook, at: scenario.span)])
@@ -174,7 +188,7 @@ package struct Simulation {
         return (rehearsal, diagnostics + others)
     }
 
-    // MARK: Walking through time
+    // MARK: Advancing time
 
     private mutating func walk() {
         self.prepare()
@@ -194,7 +208,7 @@ package struct Simulation {
         }
     }
 
-    /// Lets the world go on without the run, until nothing changes by itself any more: what the run did may come out only then.
+    /// Lets the cluster settle after the run, because the run's effects may show only then.
     private mutating func comeToRest() {
         var notes: [SimulatedCluster.Note] = []
         for _ in 0..<Self.restLimit {
@@ -205,13 +219,15 @@ package struct Simulation {
             self.toll?.take(self.world, at: moment)
             notes += self.world.takeNotes()
         }
-        // How it heals is no part of the story any more.
+        // The timeline omits the details of settling, unless they include harm.
         if notes.contains(where: \.isHarm) {
             self.record(notes)
         }
     }
 
-    /// Changes nothing; a rehearsal is large, and would be copied for whoever only reads it.
+    /// Returns the time of the next event.
+    ///
+    /// It is `mutating` only to avoid a copy of this large value.
     private mutating func nextMoment() -> Instant? {
         var soonest = Soonest()
         soonest.add(self.queue.nextMoment)
@@ -223,7 +239,9 @@ package struct Simulation {
         return soonest.moment
     }
 
-    /// Lets one thing happen: what the world does by itself first, then what was sent or asked, then the clock.
+    /// Handles one event.
+    ///
+    /// The cluster's own changes come first, then the queued events, then the machine's timer.
     private mutating func step() {
         if let moment = self.world.queue.nextMoment, moment <= self.now {
             self.world.advance(to: self.now)
@@ -312,9 +330,9 @@ package struct Simulation {
         self.handle(.started(at: self.now))
     }
 
-    /// Gives the machine an event and does what it asks for.
+    /// Passes an event to the machine and executes its effects.
     mutating func handle(_ event: RunEvent) {
-        // Taken out and put back: a machine that is held twice is copied when it changes.
+        // Move the machine out, so that it is uniquely referenced and is not copied.
         guard var machine = self.machine.take() else {
             return
         }
@@ -381,7 +399,7 @@ package struct Simulation {
         )
     }
 
-    // MARK: Rehearsals without an end
+    // MARK: Unfinished simulations
 
     private mutating func giveUp() {
         if let last = self.watch?.lastEnd {
@@ -395,7 +413,7 @@ package struct Simulation {
         }
     }
 
-    /// Why no trigger fired, by its last word.
+    /// The reason that no trigger fired, from the last decision.
     private var quietReason: String {
         if let decision = self.watch?.machine.decision(on: self.plan.runbook), decision.kind != .quiet {
             return decision.reason

@@ -5,7 +5,7 @@ import RunPlan
 import RunbookCompiler
 import RunbookSource
 
-/// The parameters of a rehearsed run: those given, else the scenario's, else the runbook's defaults.
+/// Resolves a simulated run's parameters from the given values, then the scenario's, then the runbook's defaults.
 enum SimulationParameters {
     static func resolve(
         _ plan: Plan,

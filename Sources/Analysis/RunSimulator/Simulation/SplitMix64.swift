@@ -3,10 +3,10 @@
 
 package import RunVocabulary
 
-/// The one source of chance in a rehearsal: the same seed draws the same for ever, on every machine.
+/// The random number generator of simulations, which gives the same sequence for a seed on every machine and version.
 ///
-/// The standard library's generator is different in every process, and its methods for ranges may change between versions; both would
-/// break "same seed, same bytes".
+/// The standard library's generator differs per process, and its range methods may change between versions. Either
+/// would break reproducibility.
 package struct SplitMix64: Hashable, Sendable {
     private var state: UInt64
 
@@ -22,7 +22,7 @@ package struct SplitMix64: Hashable, Sendable {
         return mixed ^ (mixed >> 31)
     }
 
-    /// As if ``next()`` had been called so often.
+    /// Advances the state as if ``next()`` had been called `count` times.
     package mutating func skip(_ count: UInt64) {
         self.state &+= count &* 0x9e37_79b9_7f4a_7c15
     }
@@ -33,7 +33,9 @@ package struct SplitMix64: Hashable, Sendable {
         return self.next().multipliedFullWidth(by: bound).high
     }
 
-    /// A length within the range, both ends included; a range of one length draws nothing.
+    /// Returns a duration in the closed range.
+    ///
+    /// A range with one value consumes no random number.
     package mutating func length(in range: ClosedRange<Milliseconds>) -> Milliseconds {
         let width = range.upperBound.count - range.lowerBound.count
         guard width > 0 else {

@@ -3,14 +3,14 @@
 
 package import RunVocabulary
 
-/// One line of a rehearsal.
+/// One line of a simulation's timeline.
 package struct TimelineEntry: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable, CaseIterable {
-        /// What the scenario does to the world.
+        /// A fault that the scenario injects.
         case fault
-        /// What happens in the world by itself; the run does not know of it until it looks.
+        /// A spontaneous change in the cluster, which the run learns of only by probing.
         case world
-        /// What the monitors see.
+        /// A change that the monitors observe.
         case monitor
         case trigger
         case step
@@ -38,17 +38,19 @@ package struct TimelineEntry: Hashable, Sendable {
     }
 }
 
-/// How a rehearsal came out, with everything that happened.
+/// The outcome and timeline of a simulation.
 package struct SimulationResult: Hashable, Sendable {
     package enum Ending: Hashable, Sendable {
         case ended(RunOutcome, reason: String)
-        /// It would have had to be started and was not; the reason says why.
+        /// No run started, for the given reason.
         case notStarted(reason: String)
-        /// The scenario's time was up, and the run waits for these.
+        /// The scenario's time limit passed while the run was waiting for these things.
         case unfinished(waitsFor: [String])
     }
 
-    /// One of the runs of a rehearsal; under a watch there can be several.
+    /// One run of a simulation.
+    ///
+    /// With a simulated daemon there can be several.
     package struct Run: Hashable, Sendable {
         package let startedAt: Instant
         package let endedAt: Instant
@@ -74,20 +76,20 @@ package struct SimulationResult: Hashable, Sendable {
     package var scenario: String
     package var runbook: String
     package var seed: UInt64
-    /// Of several runs, that of the last.
+    /// The ending of the last run.
     package var ending: Ending
     package var timeline: [TimelineEntry]
     /// The steps that were entered, in order.
     package var path: [StepKey]
-    /// What the run itself did, in order, for programs that look into it.
+    /// The run's own actions in order, for programs to inspect.
     package var moments: [Moment]
-    /// Of the first run.
+    /// The start of the first run.
     package var startedAt: Instant?
-    /// Of the last one.
+    /// The end of the last run.
     package var endedAt: Instant
-    /// Each by itself, in order.
+    /// The runs in order.
     package var runs: [Run]
-    /// What it cost; nothing when it was not counted.
+    /// The client impact, or `nil` if it was not measured.
     package var toll: ClientImpact?
     /// One sentence for each output that a step read and the scenario did not give.
     package var assumptions: [String]
@@ -128,19 +130,20 @@ package struct SimulationResult: Hashable, Sendable {
         self.timeline.filter { $0.kind == .harm }
     }
 
-    /// Whether the world is as one would wish: healed or found well by every run, everybody served where that was counted, and no data lost or forked on
-    /// the way.
+    /// Whether every run healed the cluster or found it healthy, no measured outage remains, and no data was lost or
+    /// forked.
     package var isWell: Bool {
         let isServed = !(self.toll?.endsInOutage ?? false)
         return !self.runs.isEmpty && self.runs.allSatisfy(\.isWell) && self.harms.isEmpty && isServed
     }
 
-    /// From the start of a run to its end; of several, the longest.
+    /// The duration of the longest run.
     package var duration: Milliseconds? {
         self.runs.map(\.duration).max()
     }
 
-    /// From the first fault, or from the beginning where there is none, until the run has ended and everybody is served.
+    /// The time from the first fault, or from the start if there is none, until the run has ended and service is
+    /// restored.
     package var recovery: Milliseconds {
         let trouble = self.timeline.first { $0.kind == .fault }?.at ?? Instant(milliseconds: 0)
         return max(self.endedAt, self.toll?.servedSince ?? self.endedAt).elapsed(since: trouble)
@@ -152,9 +155,13 @@ extension SimulationResult {
     package struct Moment: Hashable, Sendable {
         package enum What: Hashable, Sendable {
             case entered(StepKey)
-            /// `chosen` is the reason that a `choose` gave; `isAnswered` that a person's answer ended the step.
+            /// A step ended.
+            ///
+            /// `chosen` is the reason that a `choose` gave, and `isAnswered` means that a vote ended the step.
             case left(StepKey, Outcome, chosen: String?, isAnswered: Bool)
-            /// Nobody for the target is the engine's own machine; the text is what a reader would call the command.
+            /// A command was sent, with its summary.
+            ///
+            /// A `nil` target is the engine's own machine.
             case sent(StepKey, NodeName?, String)
             case told([String], Severity, String)
         }
@@ -169,7 +176,7 @@ extension SimulationResult {
     }
 }
 
-// MARK: For people
+// MARK: Text output
 
 extension SimulationResult {
     /// The timeline in aligned columns, one event a line, and how it ended.
@@ -186,7 +193,7 @@ extension SimulationResult {
         return lines.joined(separator: "\n")
     }
 
-    /// One sentence: how the run came out, after how long, and whether anything was lost.
+    /// One sentence with the outcome, the duration and any data loss.
     package var verdict: String {
         let times = self.harms.count == 1 ? "once" : "\(self.harms.count) times"
         let harms = (self.harms.isEmpty ? "" : "; the run caused harm \(times)") + self.outage
@@ -203,7 +210,7 @@ extension SimulationResult {
 }
 
 extension SimulationResult {
-    /// What the cluster goes without when nothing changes by itself any more.
+    /// A description of the outage that remains after the cluster has settled.
     private var outage: String {
         guard let toll, toll.endsInOutage else {
             return ""
@@ -230,7 +237,9 @@ extension TimelineEntry {
 }
 
 extension TimelineEntry.Kind {
-    /// What people are told is shown whole; conditions are there to be recognised.
+    /// Whether the entry is a message for operators, which is shown in full.
+    ///
+    /// Conditions may be shortened.
     fileprivate var isMessage: Bool {
         switch self {
         case .gate, .notice, .harm, .end, .fault: true
@@ -246,7 +255,7 @@ extension TimelineEntry.Kind {
 }
 
 extension Instant {
-    /// `0s`, `45s`, `1m30s`: the time of a rehearsal in whole seconds.
+    /// The simulated time in whole seconds, such as `0s`, `45s` or `1m30s`.
     var sinceStart: String {
         self.elapsed(since: Instant(milliseconds: 0)).wholeSeconds
     }
@@ -275,7 +284,7 @@ extension String {
     }
 }
 
-// MARK: For programs
+// MARK: JSON output
 
 extension SimulationResult {
     package var json: JSON {

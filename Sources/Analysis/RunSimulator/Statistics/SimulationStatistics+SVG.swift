@@ -3,16 +3,16 @@
 
 import RunVocabulary
 
-/// The distribution as a picture, drawn in whole numbers so that it is the same everywhere.
+/// Draws the distribution with integer coordinates, so that the output is the same on every platform.
 extension SimulationStatistics {
     private static let bars = 40
     private static let width = 760
     private static let height = 200
     private static let margin = 20
-    /// Of one runbook: its heading, its bars and the axis below them.
+    /// The height of one runbook's panel, with its heading, bars and axis.
     private static let panel = 300
 
-    /// One picture with a panel for each, all with an axis of their own.
+    /// Returns one image with a panel and a separate axis for each runbook.
     package static func svg(_ all: [Self]) -> String {
         let width = Self.width + 2 * Self.margin
         let height = all.count * Self.panel + Self.margin

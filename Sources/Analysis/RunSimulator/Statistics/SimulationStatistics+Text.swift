@@ -3,7 +3,7 @@
 
 package import RunVocabulary
 
-/// The report of many rehearsals.
+/// The text report of many simulations.
 extension SimulationStatistics {
     private static let bars = 12
     private static let barWidth = 40
@@ -40,7 +40,7 @@ extension SimulationStatistics {
         let labels = parts.map { $0.from.wholeSeconds }
         let width = labels.map(\.count).max() ?? 0
         return zip(parts, labels).map { part, label in
-            // Whatever happened at all is seen.
+            // A non-zero count always gets a visible bar.
             let length = part.count == 0 ? 0 : max(1, part.count * Self.barWidth / most)
             let space = String(repeating: " ", count: width - label.count)
             let bar = String(repeating: "█", count: length)
@@ -48,7 +48,7 @@ extension SimulationStatistics {
         }
     }
 
-    /// `97.3 %`, in whole numbers until the last digit, so that it is the same everywhere.
+    /// Formats a share such as `97.3 %` with integer arithmetic, so that it is the same on every platform.
     static func share(_ part: Int, of whole: Int) -> String {
         guard whole > 0 else {
             return "– %"
@@ -84,7 +84,7 @@ extension SimulationStatistics {
         ])
     }
 
-    /// The figures of two, one beside the other.
+    /// Formats the statistics of two runbooks side by side.
     package static func comparison(_ first: Self, _ second: Self) -> String {
         func row(_ name: String, _ value: (Self) -> String) -> [String] {
             [name, value(first), value(second)]

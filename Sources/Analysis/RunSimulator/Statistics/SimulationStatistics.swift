@@ -3,11 +3,13 @@
 
 package import RunVocabulary
 
-/// What came of one runbook in one scenario with many seeds.
+/// The results of simulating one runbook in one scenario with many random seeds.
 package struct SimulationStatistics: Hashable, Sendable {
-    /// The way that some of the rehearsals took.
+    /// A path that some of the simulations took.
     package struct Path: Hashable, Sendable {
-        /// The names of the steps, one after the other; what a loop walks again is named once.
+        /// The step names in order.
+        ///
+        /// A step that a loop repeats is listed once.
         package var steps: [String]
         package var ending: String
         package var count: Int
@@ -17,13 +19,13 @@ package struct SimulationStatistics: Hashable, Sendable {
     package let scenario: String
     package let runbook: String
     package private(set) var count = 0
-    /// Those that ended well, without harm, and with everybody served.
+    /// The number of simulations that succeeded without harm or a remaining outage.
     package private(set) var wellCount = 0
     package private(set) var harmCount = 0
     package private(set) var firstHarmfulSeed: UInt64?
     private var counts: [Path: Int] = [:]
     private var seeds: [Path: UInt64] = [:]
-    /// From the first fault to the recovery of each that ended well; sorted when it is asked for.
+    /// The time from the first fault to recovery for each successful simulation, unsorted.
     private var recoveries: [Milliseconds] = []
 
     package init(scenario: String, runbook: String) {
@@ -46,7 +48,9 @@ package struct SimulationStatistics: Hashable, Sendable {
         self.seeds[path] = self.seeds[path] ?? result.seed
     }
 
-    /// Takes in what came of other seeds, whoever rehearsed with them: the sum is the same in whatever parts it was counted.
+    /// Merges the statistics of other simulations.
+    ///
+    /// The result does not depend on how they were partitioned.
     package mutating func add(_ others: Self) {
         self.count += others.count
         self.wellCount += others.wellCount
@@ -57,7 +61,7 @@ package struct SimulationStatistics: Hashable, Sendable {
         self.seeds.merge(others.seeds) { min($0, $1) }
     }
 
-    /// The most frequent first; of those that are as frequent, the one that was met first.
+    /// The paths, most frequent first, with ties in order of first occurrence.
     package var paths: [Path] {
         self.counts.map { path, count in
             Path(steps: path.steps, ending: path.ending, count: count, firstSeed: self.seeds[path] ?? 0)
@@ -65,23 +69,23 @@ package struct SimulationStatistics: Hashable, Sendable {
         .sorted { ($1.count, $0.firstSeed) < ($0.count, $1.firstSeed) }
     }
 
-    /// The time that so many of a hundred recoveries took at most; nothing when nothing recovered.
+    /// Returns a percentile of the recovery time, or `nil` if nothing recovered.
     package func percentile(_ percent: Int) -> Milliseconds? {
         let sorted = self.recoveries.sorted()
         guard !sorted.isEmpty else {
             return nil
         }
-        // The nearest rank: a time that was really taken.
+        // Use the nearest rank, so that the result is an actual sample.
         let rank = (sorted.count * percent + 99) / 100
         return sorted[min(max(rank, 1), sorted.count) - 1]
     }
 
-    /// How many recoveries took how long, in at most so many equal parts of the time between the fastest and the slowest.
+    /// Returns a histogram of the recovery times, with at most `bars` equal buckets from the fastest to the slowest.
     package func histogram(bars: Int) -> [(from: Milliseconds, count: Int)] {
         guard let least = self.recoveries.min(), let most = self.recoveries.max(), bars > 0 else {
             return []
         }
-        // Each begins at a whole second, as which its beginning is told.
+        // Each bucket starts at a whole second, to match its label.
         let second: Int64 = 1_000
         let first = least.count / second * second
         let width = ((most.count - first) / Int64(bars) / second + 1) * second

@@ -1,11 +1,12 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A pretend cluster of at most sixteen nodes in 32 bytes: what runs, what it holds, who leads.
+/// An abstract cluster of at most sixteen nodes in 32 bytes: their processes, data and leadership.
 ///
-/// Each node is sixteen bits. The rules are the simulator's (`Ensemble`, `BrokerGroup`) without their lengths of time: an election needs
-/// a majority of the voters and takes the highest (epoch, content, id); an empty member votes like any other; who joins a leader takes
-/// over its data, unless its own epoch is higher; brokers that start need a quorum, brokers that run do not.
+/// Each node takes sixteen bits. The rules are the simulator's (`Ensemble`, `BrokerGroup`) without durations. An
+/// election needs a majority of the voters and chooses the highest (epoch, content, id). An empty member votes like any
+/// other. A joining member adopts the leader's data unless its own epoch is higher. Starting brokers need a quorum, but
+/// running ones do not.
 struct AbstractCluster: Hashable, BitwiseCopyable, Sendable {
     static let capacity = 16
 
@@ -22,7 +23,7 @@ struct AbstractCluster: Hashable, BitwiseCopyable, Sendable {
     }
 }
 
-/// One node: its process, its wire, and what its role adds.
+/// One node: its process, its network link and its role-specific state.
 struct NodeState: Hashable, BitwiseCopyable, Sendable {
     enum Phase: UInt16, Hashable, Sendable {
         case down
@@ -57,31 +58,35 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(0, 2, to: newValue.rawValue) }
     }
 
-    /// Nobody reaches it, neither we nor its peers.
+    /// Whether it is unreachable for both the engine and its peers.
     var isCut: Bool {
         get { self.field(2, 1) == 1 }
         set { self.set(2, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a member.
+    /// For a member, whether its disk has data.
     var holdsData: Bool {
         get { self.field(3, 1) == 1 }
         set { self.set(3, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Its data began with an empty member, not with what everybody had.
+    /// Whether its data descends from an empty member instead of the original history.
     var isForked: Bool {
         get { self.field(4, 1) == 1 }
         set { self.set(4, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a dedicated KRaft controller, in the same place: its disk was emptied, and it has not caught up since.
+    /// For a dedicated KRaft controller, whether its disk was wiped and it has not caught up.
+    ///
+    /// It shares the bit of `isForked`.
     var isEmptied: Bool {
         get { self.isForked }
         set { self.isForked = newValue }
     }
 
-    /// Counted up to ``lastEpoch``: nothing but the order of epochs decides, and few elections lie between any two that meet.
+    /// The epoch, saturating at ``lastEpoch``.
+    ///
+    /// Only the order of epochs matters, and those that are compared are close together.
     var epoch: UInt16 {
         get { self.field(5, 3) }
         set { self.set(5, 3, to: Swift.min(newValue, Self.lastEpoch)) }
@@ -89,49 +94,59 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
 
     static let lastEpoch: UInt16 = 3
 
-    /// Of a broker, in the same place: whether its replica has left the ISR of the partition in which it is the first, second or third.
+    /// For a broker, whether its first, second or third replica has left its ISR.
+    ///
+    /// It shares the bits of `epoch`.
     subscript(isBehind rank: Int) -> Bool {
         get { self.field(5 + UInt16(rank), 1) == 1 }
         set { self.set(5 + UInt16(rank), 1, to: newValue ? 1 : 0) }
     }
 
-    /// How much of what was written before the run it contains: nothing, all but the last, all.
+    /// How much of the data from before the run it holds: none, all but the last write, or all.
     var content: UInt16 {
         get { self.field(8, 2) }
         set { self.set(8, 2, to: newValue) }
     }
 
-    /// Of a broker or a KRaft controller, in the same place: it is in control while it runs, where otherwise the first one is.
+    /// For a broker or KRaft controller, whether it is preferred as the controller while it runs.
+    ///
+    /// It shares the lower bit of `content`.
     var isFavoured: Bool {
         get { self.field(8, 1) == 1 }
         set { self.set(8, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a broker, in the place of ``holdsData``.
+    /// For a broker, stored in the bit of ``holdsData``.
     var hasOfflineDirectory: Bool {
         get { self.holdsData }
         set { self.holdsData = newValue }
     }
 
-    /// Of a broker, in the place of ``isForked``.
+    /// For a broker, stored in the bit of ``isForked``.
     var isDiskFull: Bool {
         get { self.isForked }
         set { self.isForked = newValue }
     }
 
-    /// Of a broker, in the upper bit of ``content``: the metadata counts it as alive.
+    /// For a broker, whether the metadata lists it as alive.
+    ///
+    /// It uses the upper bit of ``content``.
     var isListed: Bool {
         get { self.field(9, 1) == 1 }
         set { self.set(9, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a broker, in the lower bit of ``role``: it was killed, and its ZooKeeper session has not expired.
+    /// For a broker, whether it was killed and its ZooKeeper session has not expired.
+    ///
+    /// It uses the lower bit of ``role``.
     var hasStaleSession: Bool {
         get { self.field(10, 1) == 1 }
         set { self.set(10, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Of a KRaft controller, in the upper bit of ``role``: it cannot reach the other controllers.
+    /// For a KRaft controller, whether it cannot reach the other controllers.
+    ///
+    /// It uses the upper bit of ``role``.
     var isIsolated: Bool {
         get { self.field(11, 1) == 1 }
         set { self.set(11, 1, to: newValue ? 1 : 0) }
@@ -142,19 +157,20 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
         set { self.set(10, 2, to: newValue.rawValue) }
     }
 
-    /// It is down because of an act of the run.
+    /// Whether an action of the run took it down.
     var isDownByUs: Bool {
         get { self.field(12, 1) == 1 }
         set { self.set(12, 1, to: newValue ? 1 : 0) }
     }
 
-    /// An act of the run started it while its disk was empty.
+    /// Whether an action of the run started it with an empty disk.
     var isEmptyByUs: Bool {
         get { self.field(13, 1) == 1 }
         set { self.set(13, 1, to: newValue ? 1 : 0) }
     }
 
-    /// Data was lost or forked here, and a member that we had started had a vote in it; or we wiped its last copy.
+    /// Whether data was lost or forked here by an election in which a member that we started voted, or by our wiping
+    /// its last copy.
     var isHarmedByUs: Bool {
         get { self.field(14, 1) == 1 }
         set { self.set(14, 1, to: newValue ? 1 : 0) }
@@ -165,18 +181,18 @@ struct NodeState: Hashable, BitwiseCopyable, Sendable {
     }
 
     static let visibleBits: UInt16 = 0x0fff
-    /// Whether it runs, and whether it can be reached.
+    /// The bits for whether it runs and whether it is reachable.
     static let processBits: UInt16 = 0x0007
-    /// What the monitor of a broker or a controller depends on: the process, its link, and ``isIsolated``.
+    /// The state that the monitor of a broker or a controller depends on: the process, its link, and ``isIsolated``.
     static let monitoredBits: UInt16 = 0x0807
     static let cutBit: UInt16 = 0x0004
     static let diskFullBit: UInt16 = 0x0010
     static let roleBits: UInt16 = 0x0c00
     static let followingBit: UInt16 = 0x0400
-    /// The content of who has all that was written before the run.
+    /// The `content` of a member that has all data from before the run.
     static let wholeContent: UInt16 = 2
 
-    /// What a probe can tell: all but who did it.
+    /// The bits that a probe can observe, which exclude the blame bits.
     var visible: UInt16 {
         self.bits & Self.visibleBits
     }

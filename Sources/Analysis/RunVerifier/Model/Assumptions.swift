@@ -4,35 +4,38 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What the world may throw at a run while it is explored; every bound that a proof depends on.
+/// The fault model and bounds of a search, on which every verification result depends.
 package struct Assumptions: Hashable, Sendable {
-    /// Nodes that die, lose their data, are cut off or come back; commands that fail, hang or end without a word; notices that get lost.
+    /// The number of injected faults: node failures, data loss, partitions and recoveries, commands that fail, hang or
+    /// end in doubt, and lost notifications.
     package var faults = 1
-    /// Answers of probes that are wrong or do not come.
+    /// The number of wrong or missing probe answers.
     package var lies = 1
-    /// Deaths of the engine, each followed by a `resume`.
+    /// The number of engine crashes, each followed by a `resume`.
     package var crashes = 1
-    /// Times that a person cancels the run.
+    /// The number of times that an operator cancels the run.
     package var cancels = 0
-    /// What people may answer at a gate.
+    /// The possible answers at a gate.
     package var approvals = Set(ApprovalAnswer.allCases)
-    /// By selection, or by node: how its nodes may be when the run begins.
+    /// The possible initial states, by selection or by node.
     package var begin: [String: [InitialState]] = [:]
-    /// What programs may print and servers answer, besides nothing and what the runbook compares it with.
+    /// The possible command outputs and response bodies, besides empty ones and those that the runbook compares with.
     package var prints: [String] = []
     package var kafka = KafkaAssumptions()
     /// The values that the user chose, as `parameters.NAME` and `settings.NAME`, even if they equal the defaults.
     package var givenValues: Set<String> = []
     /// Whether the nodes come from a configuration, so that their labels and ports are the real ones.
     package var isConfigured = false
-    /// How far the search may go.
+    /// The maximum number of states to explore.
     package var stateLimit = 10_000_000
-    /// Leaves out what provably makes no difference; off in the tests that show it.
+    /// Whether to apply the sound state-space reductions.
+    ///
+    /// The tests of those reductions turn it off.
     package var isReduced = true
 
     package init() {}
 
-    /// What the runbook assumes, where it says something.
+    /// Applies the runbook's stated assumptions over the defaults.
     package init(_ written: PlanAssumptions?) {
         self.faults = written?.faults ?? self.faults
         self.lies = written?.lies ?? self.lies
@@ -43,7 +46,7 @@ package struct Assumptions: Hashable, Sendable {
         self.prints = written?.prints ?? self.prints
     }
 
-    /// In the order of the bits of ``FaultBudget``.
+    /// The limits in the bit layout of ``FaultBudget``.
     var packed: UInt16 {
         var luck = FaultBudget()
         luck.faults = UInt8(self.faults)
@@ -56,7 +59,7 @@ package struct Assumptions: Hashable, Sendable {
     package typealias InitialState = NodeInitialState
 }
 
-/// How much of the bad luck has been used.
+/// The part of the fault budget that has been used.
 package struct FaultBudget: Hashable, Sendable {
     package var faults: UInt8 = 0
     package var lies: UInt8 = 0
@@ -67,12 +70,12 @@ package struct FaultBudget: Hashable, Sendable {
         Int(self.faults) + Int(self.lies) + Int(self.crashes) + Int(self.cancels)
     }
 
-    /// Four bits each: no more than ``limit`` of anything can be assumed.
+    /// The counts in four bits each, which ``limit`` guarantees is enough.
     var packed: UInt16 {
         UInt16(self.faults) << 12 | UInt16(self.lies) << 8 | UInt16(self.crashes) << 4 | UInt16(self.cancels)
     }
 
-    /// The most that can be assumed of each kind of bad luck.
+    /// The maximum budget for each kind of fault.
     package static let limit = 9
 
     init() {}
@@ -84,17 +87,18 @@ package struct FaultBudget: Hashable, Sendable {
         self.cancels = UInt8(packed & 15)
     }
 
-    /// What one piece of bad luck costs.
+    /// The packed cost of one fault of each kind.
     static let fault: UInt16 = 1 << 12
     static let lie: UInt16 = 1 << 8
     static let crash: UInt16 = 1 << 4
     static let cancel: UInt16 = 1
-    /// The bits that count deaths of the engine.
+    /// The bits that count engine crashes.
     static let crashes: UInt16 = 0x00f0
     /// The bits that count faults and wrong answers.
     static let faultsAndLies: UInt16 = 0xff00
 
-    /// Whether no part of it is more than that part of `other`, both packed: whoever used it can still do all that the other can.
+    /// Whether every count in `old` is at most the one in `new`, so that a state with `old` can do everything that one
+    /// with `new` can.
     @inline(__always) static func isCovered(_ old: UInt16, _ new: UInt16) -> Bool {
         old == new
             || (old & 0xf000 <= new & 0xf000 && old & 0x0f00 <= new & 0x0f00 && old & 0x00f0 <= new & 0x00f0

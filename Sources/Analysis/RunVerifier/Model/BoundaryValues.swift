@@ -5,30 +5,30 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// The numbers and words that a plan compares the fields of results with, found in the trees of what it decides by.
+/// Extracts the numbers and strings that a plan's deciding expressions compare result fields with.
 ///
-/// Nothing is evaluated but arithmetic. A parameter, a setting or a variable stands for all that it may be, whichever runbook has it; what
-/// is decided by a value that is not found here shows as untried.
+/// Only arithmetic is evaluated. A parameter, setting or variable stands for all its possible values in any runbook. A
+/// branch that depends on a value that is not found here is reported as untried.
 struct BoundaryValues: Sendable {
-    /// What a part of an expression is made of.
+    /// The fields and constants of a subexpression.
     struct Term: Sendable {
         var fields: Set<String> = []
         var numbers: Set<Double> = []
         var words: [String] = []
-        /// Whether it is by their order that its parts are compared.
+        /// Whether its parts are compared by order.
         var isOrder = false
-        /// Whether a text in it is read as a number.
+        /// Whether a string in it is parsed as a number.
         var isParsed = false
-        /// Whether it is the size of something in it that counts.
+        /// Whether it uses the size of a value.
         var isCounted = false
-        /// Whether something is done to a field that cannot be undone to what it is compared with.
+        /// Whether a field passes through an operation that cannot be inverted.
         var isUnsolved = false
-        /// The term is `factor` times its field, and `summand` more.
+        /// The term equals `factor` times its field plus `summand`.
         var factor = 1.0
         var summand = 0.0
     }
 
-    /// Of the results of arithmetic on names that have several values.
+    /// The maximum number of results of arithmetic on names with several values.
     fileprivate static let numberLimit = 16
 
     private var comparisons: [Term] = []
@@ -40,7 +40,7 @@ struct BoundaryValues: Sendable {
     init(_ binding: RunBinding) {
         self.name(binding.parameters, binding.plan.settings)
         let states = binding.plan.states.map(\.state)
-        // Twice: in a loop a variable may be read further up than it is set.
+        // Make two passes, because in a loop a variable may be read before the step that sets it.
         for state in states + states {
             self.nameWhatIsGiven(by: state.action)
         }
@@ -59,12 +59,11 @@ struct BoundaryValues: Sendable {
         self.fields.contains(field) || self.testedFields.contains(field)
     }
 
-    /// Each comparison, and each call of a function, in which one of the fields has a part.
+    /// Returns the comparisons and function calls that involve any of the fields.
     func comparisons(of fields: Set<String>) -> [Term] {
         self.comparisons.filter { !$0.fields.isDisjoint(with: fields) }
     }
 
-    /// Those of one expression.
     func comparisons(in expression: Expression) -> [Term] {
         var own = self
         own.comparisons = []
@@ -72,7 +71,7 @@ struct BoundaryValues: Sendable {
         return own.comparisons
     }
 
-    /// All of those in one; nothing where there is none.
+    /// Merges all comparisons of the fields into one term, or returns `nil` if there are none.
     func everything(about fields: String...) -> Term? {
         let comparisons = self.comparisons(of: Set(fields))
         return comparisons.isEmpty ? nil : Term(joining: comparisons)
@@ -112,7 +111,9 @@ struct BoundaryValues: Sendable {
 
     // MARK: Trees
 
-    /// What is true or false is made of nothing: the comparisons in it are kept on the way.
+    /// Analyzes a subexpression and records its comparisons.
+    ///
+    /// A Boolean subexpression yields an empty term.
     private mutating func term(_ node: CELNode, _ locals: [String: Term] = [:]) -> Term {
         switch node.kind {
         case .literal(let value): return Term(value)
@@ -218,7 +219,9 @@ extension BoundaryValues.Term {
         self.fields.isEmpty && self.numbers.count == 1 ? self.numbers.first : nil
     }
 
-    /// Numbers are worked out; what is done to a field is kept, so that it can be undone to what the field is compared with.
+    /// Applies an operator.
+    ///
+    /// Constants are folded, and operations on a field are recorded so that they can be inverted.
     fileprivate func applying(_ symbol: CELOperator, _ other: Self) -> Self {
         if self.fields.isEmpty, other.fields.isEmpty, !self.numbers.isEmpty, !other.numbers.isEmpty {
             let results = self.numbers.flatMap { left in other.numbers.map { symbol.apply(left, $0) } }
@@ -235,13 +238,15 @@ extension BoundaryValues.Term {
         case (.divide, _, let number?): (term.factor, term.summand) = (term.factor / number, term.summand / number)
         default:
             term = Self(joining: [self, other])
-            // Lists and texts are added, too, and stay what they were.
+            // Adding lists or strings does not make the term unsolvable.
             term.isUnsolved = term.isUnsolved || symbol != .add || term.isParsed
         }
         return term
     }
 
-    /// With its numbers as values of the other's field; a quotient of whole numbers is above a number only from the next one on.
+    /// Solves for the other term's field.
+    ///
+    /// An integer quotient exceeds a number only from the next multiple on.
     fileprivate func solved(for other: Self) -> Self {
         var term = self
         let numbers = abs(other.factor) < 1 ? self.numbers.flatMap { [$0, $0 + 1] } : Array(self.numbers)
@@ -249,14 +254,14 @@ extension BoundaryValues.Term {
         return term
     }
 
-    /// Sorted and rounded down; what an `Int64` cannot hold is left out.
+    /// The numbers rounded down and sorted, without those outside the `Int64` range.
     var wholeNumbers: [Int64] {
         Set(self.numbers.compactMap { Int64(exactly: $0.rounded(.down)) }).sorted()
     }
 }
 
 extension CELOperator {
-    /// Whether it compares by order; nothing for arithmetic.
+    /// Whether the operator compares by order, or `nil` for arithmetic.
     fileprivate var isOrder: Bool? {
         switch self {
         case .less, .lessOrEqual, .greater, .greaterOrEqual: true

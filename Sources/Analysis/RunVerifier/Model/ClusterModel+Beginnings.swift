@@ -15,7 +15,8 @@ extension ClusterModel {
         return world
     }
 
-    /// The same state with each broker in turn in trouble, if all brokers are up and there is a quorum.
+    /// Returns one variant of the state for each broker with the given problem, if all brokers are up and there is a
+    /// quorum.
     func withEachBroker(
         _ world: AbstractCluster,
         _ state: KafkaAssumptions.FullDisk.State,

@@ -5,7 +5,7 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// The physics of one inventory: what can happen in it by itself, by bad luck and by our acts.
+/// The transition rules of one inventory: spontaneous progress, injected faults and the effects of our actions.
 struct ClusterModel: Sendable {
     enum Kind: Hashable, Sendable {
         case member
@@ -24,11 +24,13 @@ struct ClusterModel: Sendable {
         case joinsControllers
     }
 
-    /// What the world does by itself, sooner or later.
+    /// A spontaneous event that eventually happens.
     enum Progress: Hashable, Sendable {
         case starts(Int)
         case election
-        /// Any may have the newest data where nobody remembers what they hold.
+        /// An election.
+        ///
+        /// Any member can win if the members' data has been abstracted away.
         case elects(Int)
         case joins(Int)
         case catchesUp(Int)
@@ -45,7 +47,9 @@ struct ClusterModel: Sendable {
     let partitions: [Partition]
     /// The KRaft controllers, dedicated or combined: whether one serves depends on the others.
     let controllers: [Int]
-    /// Members and controllers, a bit each: without a leader among them no broker starts.
+    /// A bit mask of the members and controllers.
+    ///
+    /// No broker starts without a leader among them.
     private let leaders: UInt16
     private let voters: [Int]
     private let indices: [NodeName: Int]
@@ -89,9 +93,9 @@ struct ClusterModel: Sendable {
         self.voters.contains(index)
     }
 
-    // MARK: Beginning
+    // MARK: Initial states
 
-    /// A world in which everything that can serve has long been serving; nothing when the beginnings contradict each other.
+    /// Returns a steady state for these initial node states, or `nil` if they contradict each other.
     func world(_ beginnings: [Assumptions.InitialState]) -> AbstractCluster? {
         var world = AbstractCluster()
         for (index, beginning) in beginnings.enumerated() {
@@ -115,7 +119,7 @@ struct ClusterModel: Sendable {
                 partition.empty(broker, &world)
             }
         }
-        // What was written last is on a majority, unless disks were lost since.
+        // The last write is on a majority, unless disks were lost since.
         let behind = self.voters.count { beginnings[$0] == .behind }
         guard self.voters.isEmpty || behind <= self.voters.count - self.needed else {
             return nil
@@ -130,7 +134,7 @@ struct ClusterModel: Sendable {
         return world
     }
 
-    /// The same beginning with each voter as the leader that can be: who leads depends on a past that nobody knows.
+    /// Returns one variant for each possible leader, because the leader depends on unknown history.
     func withEachLeader(_ world: AbstractCluster) -> [AbstractCluster] {
         guard let leader = self.leader(world) else {
             return [world]
@@ -143,7 +147,7 @@ struct ClusterModel: Sendable {
         }
     }
 
-    /// The same with each of `nodes` that runs as Kafka's controller.
+    /// Returns one variant for each running node in `nodes` as Kafka's controller.
     func withEachController(_ world: AbstractCluster, among nodes: [Int]) -> [AbstractCluster] {
         let others = nodes.filter { world[$0].isLively }.dropFirst().map { other in
             var world = world
@@ -153,7 +157,7 @@ struct ClusterModel: Sendable {
         return [world] + others
     }
 
-    // MARK: By itself
+    // MARK: Spontaneous progress
 
     func progress(_ world: AbstractCluster) -> [Progress] {
         var all: [Progress] = []
@@ -221,7 +225,7 @@ struct ClusterModel: Sendable {
         self.voters.count { world[$0].role == .following }
     }
 
-    /// Whether a broker that starts finds whom it registers with: ZooKeeper, KRaft controllers, or what is not part of this world.
+    /// Whether a starting broker can register: its ZooKeeper or KRaft quorum has a leader, or is outside the model.
     func hasLeaders(_ world: AbstractCluster) -> Bool {
         (self.members.isEmpty || self.leader(world) != nil)
             && (self.controllers.isEmpty || self.leadingController(world) != nil)
@@ -264,12 +268,12 @@ struct ClusterModel: Sendable {
         node.content = tree.content
         node.role = .following
         node.isHarmedByUs = own.isHarmedByUs || isCutBack && byUs
-        // Who has everything again is as good a member as any.
+        // A member that has recovered all data no longer counts as emptied by us.
         node.isEmptyByUs = own.isEmptyByUs && (tree.isForked || tree.content < NodeState.wholeContent)
         world[index] = node
     }
 
-    /// Who died looks for a leader again; a leader without a majority is none.
+    /// Resets the role of members that died, and deposes a leader without a majority.
     func settle(_ world: inout AbstractCluster) {
         for index in self.members where !world[index].isLively {
             world[index].role = .looking
@@ -297,7 +301,7 @@ struct ClusterModel: Sendable {
         }
     }
 
-    // MARK: By bad luck
+    // MARK: Injected faults
 
     func faults(at index: Int, in world: AbstractCluster) -> [Fault] {
         let node = world[index]
@@ -339,7 +343,7 @@ struct ClusterModel: Sendable {
         self.settle(&world)
     }
 
-    // MARK: By our acts
+    // MARK: Our actions
 
     func complete(_ effect: EffectClass, at index: Int, in world: inout AbstractCluster) {
         switch effect {
@@ -367,7 +371,7 @@ struct ClusterModel: Sendable {
         self.settle(&world)
     }
 
-    /// Whether something is on its disk that is on no other.
+    /// Whether its disk holds data that no other disk has.
     private func holdsLastCopy(_ index: Int, _ world: AbstractCluster) -> Bool {
         switch self.kinds[index] {
         case .member:
@@ -379,7 +383,7 @@ struct ClusterModel: Sendable {
         }
     }
 
-    /// Whether what its disk holds is the log of the KRaft controllers, and no partitions.
+    /// Whether its disk holds the KRaft log and no partitions.
     private func keepsLog(_ index: Int) -> Bool {
         self.kinds[index] == .host && self.controllers.contains(index)
     }
@@ -402,10 +406,12 @@ struct ClusterModel: Sendable {
         world[index].phase = .down
     }
 
-    // MARK: What depends on what
+    // MARK: Dependencies
 
-    /// The nodes whose state can make a difference to whoever looks at, or acts on, `nodes`, a bit each: whether a member serves depends on
-    /// all of them, as it does for a controller; what a broker says of its cluster depends on all brokers and on the quorum.
+    /// Returns a bit mask of the nodes that can affect a probe of, or an action on, `nodes`.
+    ///
+    /// Whether a member or controller serves depends on all its peers. A broker's cluster facts depend on all brokers
+    /// and on the quorum.
     func neighbours(of nodes: [Int], asksCluster: Bool) -> UInt16 {
         var all = self.mask(nodes)
         if nodes.contains(where: { self.kinds[$0] == .member }) {
@@ -420,13 +426,14 @@ struct ClusterModel: Sendable {
         return all
     }
 
-    /// A broker that starts needs a leader at that moment: it and those who lead make a difference to each other.
+    /// Extends a node mask for starting brokers, which need a leader at that moment and so interact with the quorum
+    /// nodes.
     func seen(by nodes: UInt16, whileStarting starting: UInt16) -> UInt16 {
         let all = starting | self.leaders
         return starting != 0 && nodes & all != 0 ? nodes | all : nodes
     }
 
-    /// The nodes on which anything that happens to `nodes` can come to depend, `nodes` among them.
+    /// Returns the transitive dependencies of `nodes`, including themselves.
     func everything(behind nodes: UInt16) -> UInt16 {
         var all = nodes
         let (brokers, members) = (self.mask(self.brokers), self.mask(self.members))

@@ -4,23 +4,23 @@
 import RunPlan
 import RunVocabulary
 
-/// The worlds that a search has come to, by number, and what becomes of each.
+/// The cluster states that a search has reached, with their cached transitions.
 ///
-/// A search meets few worlds in many states: what can happen in one is worked out once.
+/// Many search states share few cluster states, so each one's transitions are computed once.
 struct ClusterStateTable: Sendable {
-    /// One thing that happens in a world, without references.
+    /// One transition of a cluster state, stored without references.
     struct Change: Sendable {
         var move: Move
-        /// The nodes whose readers see it, a bit each.
+        /// A bit mask of the nodes whose probes can observe it.
         var seenBy: UInt16
         var world: UInt32
-        /// Where in ``findings`` it is told what is wrong with it; -1 for nothing.
+        /// The index of its violations in ``findings``, or -1 for none.
         var findings: Int32
     }
 
-    /// How else a node could look.
+    /// A wrong appearance of a node.
     struct Appearance: Sendable {
-        /// Its place among the node's guises.
+        /// Its index among the node's appearances.
         var number: Int
         var seen: UInt16
     }
@@ -45,9 +45,9 @@ struct ClusterStateTable: Sendable {
     private(set) var changes: ContiguousArray<Change> = []
     private var completions: [Completion: (world: UInt32, findings: Int32)] = [:]
     private(set) var findings: [[Finding]] = []
-    /// By kind of node, then by its bits: how else it could look.
+    /// The wrong appearances, by node kind and state bits.
     private var guises: [UInt32: [Appearance]] = [:]
-    /// What is kept of worlds, and by that and a world's number what is left of it.
+    /// The relevance masks, and the reduced cluster states by mask and state number.
     private var keepings: [RelevanceMask] = [.everything]
     private var settledWorlds: [ContiguousArray<UInt32>] = [[]]
 
@@ -95,9 +95,10 @@ struct ClusterStateTable: Sendable {
         }
     }
 
-    // MARK: What becomes of it
+    // MARK: Transitions
 
-    /// Where in ``changes`` the world's own progress is, and where its faults are; and the brokers that start, a bit each.
+    /// Returns the ranges in ``changes`` of a state's progress and fault transitions, and a bit mask of the starting
+    /// brokers.
     mutating func outlook(of number: UInt32) -> (progress: Range<Int>, faults: Range<Int>, starting: UInt16) {
         let outlook = self.outlooks[Int(number)] ?? self.lookOut(from: number)
         let start = Int(outlook.start)
@@ -146,7 +147,7 @@ struct ClusterStateTable: Sendable {
         return outlook
     }
 
-    /// The world after an act of ours took effect.
+    /// Returns the cluster state after one of our actions took effect.
     mutating func complete(
         _ effect: EffectClass,
         _ effectNumber: UInt16,
@@ -166,9 +167,9 @@ struct ClusterStateTable: Sendable {
         return result
     }
 
-    // MARK: What can still matter of it
+    // MARK: Reduction
 
-    /// The number of a way to keep worlds.
+    /// Returns the number of a relevance mask.
     mutating func keeping(_ keeping: RelevanceMask) -> Int {
         if let known = self.keepings.firstIndex(of: keeping) {
             return known
@@ -178,7 +179,7 @@ struct ClusterStateTable: Sendable {
         return self.keepings.count - 1
     }
 
-    /// The world without what cannot matter any more.
+    /// Returns the cluster state without its irrelevant parts.
     mutating func settled(_ number: UInt32, _ keeping: Int) -> UInt32 {
         guard keeping != 0 else {
             return number
@@ -207,14 +208,14 @@ struct ClusterStateTable: Sendable {
         return Int32(self.findings.count - 1)
     }
 
-    /// What a probe that is wrong about the node can see in place of it: nothing that looks like the truth, and no two that look the same.
+    /// Returns the distinct wrong appearances of a node that differ from its true one.
     mutating func guises(of node: Int, in number: UInt32) -> [Appearance] {
         let world = self.worlds[Int(number)]
         let key = UInt32(node) << 16 | UInt32(world[node].bits)
         if let known = self.guises[key] {
             return known
         }
-        // Where nobody reads what a member holds, that makes no difference.
+        // Ignore a member's data if no expression reads it.
         let shown = world[node].isDataForgotten ? ~NodeState.diskBits : .max
         var seen = [world[node].visible & shown]
         var found: [Appearance] = []

@@ -6,13 +6,13 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What a step decides by that has many values in the real world, and one or too few in the pretend one.
+/// Finds the values that a step decides on and that the model does not vary enough.
 ///
-/// The conditions of waits are not looked at: whatever they read, a wait is tried with both of its ends.
+/// Wait conditions are ignored, because both outcomes of a wait are always explored.
 struct FixedReadings {
-    /// The fields that take every value here which a condition can tell apart, and those that are what the inventory says.
+    /// The fields that take every value that a condition can distinguish, and those that come from the inventory.
     ///
-    /// A field of a result that is not among them counts as not varied, so that a new one cannot be overlooked.
+    /// Any other result field counts as not varied, so a new field cannot be overlooked.
     private static let varied: Set<String> = [
         "name", "host", "id", "datacenter", "rack", "data_dir", "log_dir", "roles", "voter", "labels", "broker_id",
         "target", "answered", "serving", "open", "health", "problem", "outcome", "succeeded", "attempts", "step",
@@ -29,15 +29,17 @@ struct FixedReadings {
     /// Counts that are tried with 0 and 1.
     private static let flags: Set<String> = ["reassigning", "offline_replicas"]
 
-    /// Those that are tried around the numbers that they are compared with.
+    /// The fields that are tried around the numbers that they are compared with.
     private static let numbers = OracleReadings.variedNumbers.union([
         "lag_seconds", "lag_messages", "exit_status", "status", "days_left", "value", "pods", "ready_pods", "restarts",
     ])
 
-    /// Of the largest cluster of brokers, which has one for each of them.
+    /// The partition count of the largest broker cluster, which has one partition per broker.
     private let partitions: Int
 
-    /// The names that something is decided by; other variables only stand in texts.
+    /// The variables that affect decisions.
+    ///
+    /// Others appear only in texts.
     private let names: Set<String>
 
     private let comparands: BoundaryValues
@@ -53,14 +55,14 @@ struct FixedReadings {
         self.partitions = sites.values.map(\.count).max() ?? 0
     }
 
-    /// In words, sorted.
+    /// Returns sorted descriptions of the fixed values that the step reads.
     func read(by state: PlanState) -> [String] {
         let expressions = Self.deciding(in: state, self.names.contains)
         let compared = expressions.flatMap(self.comparands.comparisons).compactMap(self.shortcoming)
         return Set(expressions.flatMap { self.read(in: $0.cel.root) } + compared).sorted()
     }
 
-    /// Why the values that are tried may not tell a comparison's two ways apart.
+    /// Returns the reason that the tried values may not cover both results of a comparison.
     private func shortcoming(of comparison: BoundaryValues.Term) -> String? {
         let (fields, most) = (comparison.fields, comparison.numbers.max() ?? 0)
         if let field = fields.intersection(Self.partitionCounts).min(), most >= Double(max(self.partitions, 1)),
@@ -88,7 +90,7 @@ struct FixedReadings {
     private static func deciding(in state: PlanState, _ counts: (_ variable: String) -> Bool) -> [Expression] {
         let own: [Expression] =
             switch state.action {
-            // How long a pause is makes no other way.
+            // The length of a pause does not affect the path.
             case .pause: []
             case .set(let values): values.filter { counts($0.name) }.map(\.value)
             default: state.action.preparedExpressions
@@ -107,7 +109,7 @@ struct FixedReadings {
         return found
     }
 
-    /// The field that is selected, unless the author has named it.
+    /// Returns the selected field, unless it is a name that the runbook defines.
     private static func field(_ node: CELNode) -> String? {
         switch node.kind {
         case .select(let selection), .optionalSelect(let selection):

@@ -4,9 +4,9 @@
 import RunCore
 package import RunSimulator
 
-/// The Kafka cluster that a proof assumes.
+/// The Kafka cluster that verification assumes.
 package struct KafkaAssumptions: Hashable, Sendable {
-    /// Where the brokers keep their metadata.
+    /// The brokers' metadata store.
     package enum Mode: String, Hashable, Sendable, CaseIterable {
         case zookeeper
         case kraft

@@ -6,7 +6,8 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// Answers of programs and services that have no physics: every one that a condition of the plan can tell apart.
+/// Enumerates the answers of unmodelled programs and services: every answer that a condition of the plan can
+/// distinguish.
 struct Oracle: Sendable {
     private let statuses: [Int64]
     private let webStatuses: [Int64]
@@ -16,14 +17,15 @@ struct Oracle: Sendable {
     private let readings: OracleReadings
     /// Its probe is answered by the state of the disks.
     private let fullDisk: KafkaAssumptions.FullDisk?
-    /// What programs may print and servers answer: nothing, what the runbook compares it with, and what is assumed.
+    /// The candidate outputs and response bodies: the empty text, those that the runbook compares with, and the assumed
+    /// ones.
     let texts: [String]
 
-    /// Whoever reads one of them reads what programs print or servers answer.
+    /// The fields that expose command output or response bodies.
     static let textFields: Set<String> = ["stdout", "body", "json"]
-    /// More combinations of answers than this are not tried for one look and one text.
+    /// The maximum number of answer combinations for one probe and one text.
     static let combinationLimit = 256
-    /// For a lag that is compared with no number that can be found.
+    /// The lag to try if no threshold can be found.
     private static let largeLag: Int64 = 1_000_000
 
     init(_ binding: RunBinding, prints: [String], fullDisk: KafkaAssumptions.FullDisk? = nil) {
@@ -48,21 +50,21 @@ struct Oracle: Sendable {
             : OracleReadings.cuts(around: compared).map { $0 == $0.rounded() ? "\(Int64(exactly: $0) ?? 0)" : "\($0)" }
         let words = comparisons.flatMap(\.words) + (parsed.isEmpty ? [] : numbers)
         var texts = [""]
-        // What a text is split at is no text.
+        // Skip separators, which are not candidate outputs.
         for text in prints + words.filter({ $0.contains { $0.isLetter || $0.isNumber } }) where !texts.contains(text) {
             texts.append(text)
         }
         return texts
     }
 
-    /// In how many ways the targets can answer, whatever they print.
+    /// Returns the number of answer combinations of the targets, not counting output texts.
     func combinations(for question: ProbeRequest.Question, targets: Int) -> Int {
         let options = self.options(for: question)
-        // The engine itself asks once.
+        // Without targets, the engine itself probes once.
         return (0..<max(targets, 1)).reduce(1) { all, _ in min(all * options, Self.combinationLimit) }
     }
 
-    /// What an act may end with, besides its usual success and failure.
+    /// Returns the statuses to try for an action, besides its usual success and failure.
     func otherStatuses(of act: Action) -> [Int] {
         let all = if case .request = act.command { self.webStatuses } else { self.statuses }
         return all.map(Int.init).filter { $0 != act.command.successStatus && $0 != act.command.failureStatus }
@@ -79,7 +81,7 @@ struct Oracle: Sendable {
         self.fullDisk?.isAsked(by: question) ?? false
     }
 
-    /// Whether the question is answered by a text that has no physics.
+    /// Whether the probe's answer includes an unmodelled text.
     func hasText(_ question: ProbeRequest.Question) -> Bool {
         switch question {
         case .ssh, .http: !self.asksAboutDisk(question)
@@ -87,7 +89,8 @@ struct Oracle: Sendable {
         }
     }
 
-    /// None, one between any two thresholds, and one above them all; a threshold itself where it may be told from what is below it.
+    /// Returns the lags to try: zero, one between any two thresholds, one above all, and a threshold itself if it can
+    /// be distinguished from the values below it.
     private static func lags(_ comparisons: [BoundaryValues.Term]) -> [Int64] {
         let thresholds = comparisons.flatMap(\.wholeNumbers).filter { $0 >= 0 }
         guard !thresholds.isEmpty else {
@@ -99,7 +102,7 @@ struct Oracle: Sendable {
         return Set([0] + thresholds.map { $0 + 1 } + exact.filter { $0 > 0 }).sorted()
     }
 
-    /// 0 and 1, those that a condition names, and one that none does.
+    /// Returns 0, 1, the statuses that conditions mention, and one that none mentions.
     private static func statuses(_ comparisons: [BoundaryValues.Term]) -> [Int64] {
         var all: [Int64] = [0, 1]
         for comparison in comparisons {
@@ -123,7 +126,7 @@ struct Oracle: Sendable {
         }
     }
 
-    /// What is said besides what physics says; nothing when it is silent.
+    /// Returns the facts to add to the modelled ones, or `nil` for a timeout.
     func facts(_ option: Int, saying text: String, for question: ProbeRequest.Question) -> [String: Fact]? {
         switch question {
         case .ssh:
@@ -143,7 +146,7 @@ struct Oracle: Sendable {
                 "problem": .string(""),
             ]
         case .kafka(let ask):
-            // Behind in time and behind in records are one lag.
+            // Time lag and record lag use the same value.
             let lag = Fact.int(self.lags[option])
             return ask.contains(.lag) ? ["lag_seconds": lag, "lag_messages": lag] : [:]
         case .generic(let call): return self.readings[call.descriptor].facts(option)
@@ -164,7 +167,7 @@ struct Oracle: Sendable {
 }
 
 extension PlanState {
-    /// What tells whom a step is about, and how often it is done.
+    /// The expressions that determine a step's targets and iterations.
     var lists: [Expression] {
         switch self.action {
         case .probe(let action): action.targets.map { [$0.nodes] } ?? []

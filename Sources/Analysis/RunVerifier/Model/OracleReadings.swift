@@ -4,8 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// What certificates, metrics, names, attributes and pods may be found to be: every answer that a condition of the plan can tell apart, and at
-/// the end of each list silence.
+/// The candidate answers for certificates, metrics, DNS names, attributes and pods.
+///
+/// Each list has every answer that a condition of the plan can distinguish, followed by a timeout.
 struct OracleReadings: Sendable {
     typealias Answer = (text: String, facts: [String: Fact])
 
@@ -19,7 +20,7 @@ struct OracleReadings: Sendable {
 
         var count: Int { self.answers.count }
 
-        /// Nothing when it is silent.
+        /// Returns `nil` for a timeout.
         func facts(_ option: Int) -> [String: Fact]? {
             self.answers.indices.contains(option) ? self.answers[option].facts : nil
         }
@@ -29,9 +30,11 @@ struct OracleReadings: Sendable {
         }
     }
 
-    /// So many of the pods that are not ready have names.
+    /// The maximum number of unready pods that get names.
     private static let nameLimit = 6
-    /// No list is longer; what is decided by a longer one shows as untried.
+    /// The maximum list length.
+    ///
+    /// A branch that needs a longer list is reported as untried.
     private static let sizeLimit: Int64 = 1_001
 
     /// The kinds whose results have fields that depend on each other, so that their samples alone cannot be varied.
@@ -85,14 +88,14 @@ struct OracleReadings: Sendable {
             + (texts + (texts.isEmpty ? [] : [Self.stranger(to: texts)])).map { ("'\($0)'", ["text": .string($0)]) }
     }
 
-    /// How long a list may be: empty, of one, and what its size is compared with.
+    /// Returns the list lengths to try: 0, 1, and those that its size is compared with.
     private static func sizes(of field: String, _ comparands: BoundaryValues) -> [Int] {
         let counted = BoundaryValues.Term(joining: comparands.comparisons(of: [field]).filter(\.isCounted))
         let sizes = Set(self.wholeCuts(around: counted) + [1]).filter { (0...self.sizeLimit).contains($0) }
         return sizes.sorted().map(Int.init)
     }
 
-    /// Series that are all alike, and two that differ where each is read.
+    /// Returns lists of identical series, and pairs of different ones if individual series are read.
     private static func series(of values: [Double], _ comparands: BoundaryValues) -> [[Double]] {
         let alike = self.sizes(of: "values", comparands).dropFirst().flatMap { size in
             values.map { [Double](repeating: $0, count: size) }
@@ -110,7 +113,7 @@ struct OracleReadings: Sendable {
         )
     }
 
-    /// Others than those that are named, each of those by itself, and all of them.
+    /// Returns the address lists to try: an unmentioned address, each mentioned one alone, and all of them.
     private static func addresses(_ comparands: BoundaryValues) -> [[String]] {
         let named = comparands.everything(about: "addresses")?.words ?? []
         let others = Set(self.sizes(of: "addresses", comparands) + [2]).sorted().map { size in
@@ -119,7 +122,7 @@ struct OracleReadings: Sendable {
         return others + named.map { [$0] } + (named.count > 1 ? [named] : [])
     }
 
-    /// Each number of pods that are there and that are ready, with each number of restarts and each word that a condition tells apart.
+    /// Returns every combination of pod count, ready count, restart count and status that a condition can distinguish.
     private static func pods(_ comparands: BoundaryValues) -> [Answer] {
         func numbers(_ compared: BoundaryValues.Term?) -> [Int64] {
             self.wholeCuts(around: compared).filter { $0 >= 0 }
@@ -170,8 +173,10 @@ struct OracleReadings: Sendable {
         ])
     }
 
-    /// As few numbers as tell apart what a field is compared with, for each target multiplies them: one on each side of every threshold, and that
-    /// itself where one comparison alone does not decide to which side it belongs.
+    /// Returns the fewest numbers that cover a field's comparisons, because each target multiplies them.
+    ///
+    /// There is one on each side of every threshold, and the threshold itself if no single comparison assigns it to a
+    /// side.
     static func sides(of field: String, _ comparands: BoundaryValues) -> [Double] {
         let comparisons = comparands.comparisons(of: [field])
         let thresholds = comparisons.flatMap(\.numbers).sorted()
@@ -185,7 +190,7 @@ struct OracleReadings: Sendable {
         return Set([least - 1, most + 1] + neighbours.map { ($0 + $1) / 2 } + exact).sorted()
     }
 
-    /// Each number that the conditions name, and one below, above and between any two: all that comparisons can tell apart.
+    /// Returns each number that the conditions mention, and one below, above and between them.
     static func cuts(around compared: BoundaryValues.Term?) -> [Double] {
         guard let sorted = compared?.numbers.union([0]).sorted() else {
             return [0]
@@ -195,7 +200,7 @@ struct OracleReadings: Sendable {
         return (sorted + between + ends).sorted()
     }
 
-    /// The whole numbers that tell the same apart.
+    /// Returns the integers that cover the same comparisons.
     static func wholeCuts(around compared: BoundaryValues.Term?) -> [Int64] {
         BoundaryValues.Term(numbers: Set(self.cuts(around: compared))).wholeNumbers
     }

@@ -3,11 +3,13 @@
 
 import RunPlan
 
-/// The brokers that have the replicas of one partition, and the physics of its ISR; which of them are behind is kept in their states.
+/// One partition's replica brokers and its ISR rules.
+///
+/// The brokers' states record which replicas are behind.
 struct Partition: Sendable {
     let replicas: [Int]
 
-    /// One begins at each broker, and goes on with the next ones of the same datacenter.
+    /// Returns one partition per broker, with further replicas on the next brokers of the same datacenter.
     static func all(on brokers: [Int], of inventory: Inventory) -> [Partition] {
         brokers.map { broker in
             let site = brokers.filter { inventory.nodes[$0].datacenter == inventory.nodes[broker].datacenter }
@@ -42,7 +44,7 @@ struct Partition: Sendable {
         }
     }
 
-    /// Whether a broker has a replica that cannot lead, while nobody else does.
+    /// Whether the partition has no leader although this broker has a replica, because that replica is out of sync.
     func waits(despite broker: Int, _ world: AbstractCluster) -> Bool {
         self.replicas.contains(broker) && !self.inSync(world).contains(broker) && !self.hasLeader(world)
     }
@@ -58,7 +60,9 @@ struct Partition: Sendable {
         }
     }
 
-    /// The last one stays, and leads with nothing when it is back.
+    /// Wipes a broker's replica.
+    ///
+    /// The last ISR member stays in the ISR, and leads with an empty log when it returns.
     func empty(_ broker: Int, _ world: inout AbstractCluster) {
         if let rank = self.replicas.firstIndex(of: broker), self.inSync(world) != [broker] {
             world[broker][isBehind: rank] = true

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What of a world can still make a difference to a run, and to what is proved of it.
+/// The part of a cluster state that can still affect a run or its properties.
 struct RelevanceMask: Hashable, Sendable {
     /// The bits of each node that are kept.
     var bits: SIMD16<UInt16>
-    /// What is kept as long as a member runs that our act started with an empty disk: what comes of that may come out late.
+    /// The bits that are kept while a member that we started with an empty disk is running, because harm may show late.
     var whileOursAreEmpty: SIMD16<UInt16>
-    /// What is set in its place: that the data of a member has been forgotten.
+    /// The bits to set instead, which mark a member's data as abstracted away.
     var marks = SIMD16<UInt16>(repeating: 0)
 
     static let everything = RelevanceMask(
@@ -30,9 +30,9 @@ extension NodeState {
     /// Which replicas of a broker are in sync.
     static let replicaBits: UInt16 = 0x00e0
     static let downByUsBit: UInt16 = 1 << 12
-    /// All that a member holds on its disk.
+    /// The bits that describe a member's disk.
     static let diskBits: UInt16 = 0x03f8
-    /// What it holds does not matter any more, and was forgotten.
+    /// Marks a member whose data is no longer relevant and was abstracted away.
     static let forgottenBit: UInt16 = 1 << 15
 
     var isDataForgotten: Bool {

@@ -6,7 +6,7 @@ package import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// An inventory that fits a runbook, for when there is no configuration: as many nodes of each role as are assumed.
+/// Builds an inventory for a runbook without a configuration, with the assumed number of nodes in each role.
 package enum SyntheticInventory {
     private static let sizes = Dictionary(uniqueKeysWithValues: RoleTraits.builtIn.map { ($0.name, 3) })
     private static let shortNames = [
@@ -14,8 +14,9 @@ package enum SyntheticInventory {
         RoleTraits.kraftController.name: "controller",
     ]
 
-    /// `counts` says how many nodes a selection has, by its name; else it is what `expect_targets` asks for, else the role's usual
-    /// number.
+    /// Builds a synthetic inventory.
+    ///
+    /// A selection's size comes from `counts`, then from `expect_targets`, then from the role's default.
     package static func make(
         for plan: Plan,
         parameters: [String: Fact],

@@ -5,13 +5,15 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What a probe would see, by the field names of `ResultTypes`; what it could not see is left out.
+/// Computes probe results, keyed by the field names of `ResultTypes`.
+///
+/// Facts that a probe could not see are omitted.
 extension ClusterModel {
     static let silence: [String: Fact] = ["problem": .string("timed out")]
     private static let foreign: [String: Fact] = ["problem": .string("it speaks another protocol")]
-    /// Time is reduced to order: who answers does so at once.
+    /// The model has order but no durations, so answers are immediate.
     static let latency = Fact.span(Milliseconds(1))
-    /// What only a leader tells, of all members.
+    /// The fields that only a leader reports.
     static let leaderFields: Set<String> = ["synced_followers", "quorum_size"]
 
     func facts(
@@ -41,7 +43,7 @@ extension ClusterModel {
                 "answered": .bool(true), "exit_status": .int(kind == .broker && node.isDiskFull ? 1 : 0),
                 "stdout": .string(""), "stderr": .string(""), "problem": .string(""),
             ]
-        // Programs of a site have no physics: the explorer tries every answer.
+        // Site programs are not modelled, so the explorer tries every answer.
         case (.http, _), (.ssh, _), (.generic, _): return Self.silence
         }
     }
@@ -55,7 +57,7 @@ extension ClusterModel {
         self.inventory.nodes[index].allMonitors.contains { if case .kafka = $0.probe { true } else { false } }
     }
 
-    /// As the monitor of the node would find them out.
+    /// Returns a node's facts as its monitors would see them.
     func observedFacts(of index: Int, _ node: NodeState, _ world: AbstractCluster) -> [String: Fact] {
         guard !node.isCut else {
             return Self.silence
@@ -131,11 +133,13 @@ extension ClusterModel {
         return facts
     }
 
-    // MARK: Lies
+    // MARK: Wrong answers
 
-    /// How the node could look to a probe that is wrong: as another state, a late one included, or not at all.
+    /// Returns the ways in which a node can appear to a faulty probe: in another state, including a stale one, or not
+    /// at all.
     ///
-    /// The truth can be among them. Each has its place whatever the node is, so that a lie is the same one in a world of which less is known.
+    /// The list may include the true state. Positions are fixed, so a wrong answer keeps its index in a reduced cluster
+    /// state.
     func guises(of index: Int, in world: AbstractCluster) -> [(state: NodeState, text: String)] {
         let truth = world[index]
         var up = truth

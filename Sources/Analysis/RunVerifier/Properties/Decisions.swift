@@ -5,14 +5,14 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Which way the conditions of a runbook went in a search.
+/// Records the branches that a runbook's conditions took during a search.
 ///
-/// The pretend world does not vary everything that a condition can read, such as how long a command took. A condition that never went one of its
-/// ways shows that, whatever it reads.
+/// The model does not vary everything that a condition can read, such as a command's duration. A branch that was never
+/// taken reveals such a gap, whatever its cause.
 struct Decisions: Sendable {
-    /// Steps at which a run waited for a person to settle what is in doubt.
+    /// The steps at which a run waited for an operator to resolve a command in doubt.
     var doubted: Set<StepName> = []
-    /// Services that were started or stopped and did nothing to their nodes.
+    /// The services that were started or stopped without any effect on their nodes.
     var otherServices: Set<String> = []
     /// The outcomes with which each step ended.
     private(set) var outcomes: [StepName: Set<Outcome>] = [:]
@@ -20,9 +20,9 @@ struct Decisions: Sendable {
     private(set) var problems: [StepName: String] = [:]
     /// Steps whose undo sent a command.
     var undone: Set<StepName> = []
-    /// By `choose`: the words by which the run told of each branch that it took.
+    /// The recorded reasons of the branches taken, by `choose` step.
     private var chosen: [StepName: Set<String>] = [:]
-    /// Steps with a look of whose answers not all combinations were tried.
+    /// The steps with a probe whose answer combinations were not all explored.
     var cutShort: Set<StepName> = []
 
     mutating func take(_ note: RunNote, _ places: StepLocations) {
@@ -56,7 +56,7 @@ struct Decisions: Sendable {
         state.when != nil && self.outcomes[state.step]?.contains(.skipped) != true
     }
 
-    /// The ways that never came about at a step that was reached, in words; those that only tell people or end the run are left out.
+    /// Describes the branches of a reached step that were never taken, except those that only notify or end the run.
     func untried(at state: PlanState, among others: [PlanState]) -> [String] {
         var ways = self.isNeverSkipped(state) ? ["is never skipped"] : []
         if self.cutShort.contains(state.step) {
@@ -71,7 +71,7 @@ struct Decisions: Sendable {
         return ways.map { "'\(state.step)' (line \(state.place.line)) \($0)" }
     }
 
-    /// Where the branches of a `choose` lead that were never taken.
+    /// Returns the destinations of the `choose` branches that were never taken.
     func untakenBranches(of state: PlanState) -> [(next: Int, how: String)] {
         guard case .choose(let action) = state.action else {
             return []

@@ -30,7 +30,9 @@ extension Plan {
 }
 
 extension PlanAction {
-    /// It tells people or ends the run: good runbooks have such steps for troubles that a pretend cluster does not have.
+    /// Whether the step only notifies or ends the run.
+    ///
+    /// Good runbooks have such steps for failures outside the model.
     var isWayOut: Bool {
         switch self {
         case .notify, .finish: true

@@ -5,15 +5,17 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What the properties must know of the way so far.
+/// The history of a path that the properties need.
 struct PropertyMonitor: Hashable, Sendable {
     private struct Doubt: Hashable, Sendable {
         var step: StepName
         var summary: String
         var target: NodeName?
-        /// Scripts all have one summary: those of two steps are one command if text and variables are the same.
+        /// The script of a script command.
+        ///
+        /// All scripts have the same summary, so they are compared by text and variables.
         var script: Action.Command?
-        /// The steps around it that are named together with others: it may still be running.
+        /// Its enclosing steps that appear in a mutual exclusion property, because the command may still be running.
         var together: [StepName]
 
         init(_ act: Action, _ rules: PropertyRules) {
@@ -35,26 +37,28 @@ struct PropertyMonitor: Hashable, Sendable {
         var iteration: String
     }
 
-    /// Steps that have succeeded, by the bits of ``PropertyRules``.
+    /// The steps that have succeeded, as bits assigned by ``PropertyRules``.
     private var succeeded: UInt64 = 0
-    /// Those that count for one iteration of a loop, as long as that is under way.
+    /// The successes that count only within the current iteration of a loop.
     private var successes: [Success] = []
     private var channels: UInt64 = 0
-    /// Somebody was told since the last step that looked or acted.
+    /// Whether a notification was sent since the last step that probed or acted.
     private var isToldSinceWork = false
-    /// The iterations in which people have said yes, which holds in no other one of the same loop; an empty text where it holds everywhere.
+    /// The iterations in which an approval was granted.
+    ///
+    /// It does not cover other iterations, and an empty text covers all.
     private var grants: [String] = []
-    /// The last gate that was opened ended without a yes.
+    /// Whether the last gate closed without approval.
     private var isRefused = false
     private var isCancelled = false
-    /// Commands that may have happened, and whose target nobody has looked at since.
+    /// The commands in doubt whose targets have not been probed since.
     private var doubts: [Doubt] = []
-    /// Steps that left a doubt which their remedy has not yet followed.
+    /// The steps that left a doubt and whose remedy has not run yet.
     private var remediesDue: [StepName] = []
-    /// Steps that are named together, once for each of their acts.
+    /// The running steps that appear in a mutual exclusion property, once for each action.
     private var underWay: [StepName] = []
 
-    /// Leaves out what no act and no end that can still come is judged by.
+    /// Adds the history to a fingerprint, without the parts that no remaining property check needs.
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, _ rules: PropertyRules) {
         fingerprint.mix(self.succeeded & rules.bitsThatMatter(live))
         fingerprint.mix(self.channels)
@@ -86,13 +90,13 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    // MARK: What happens
+    // MARK: Events
 
     mutating func take(_ event: RunEvent, _ rules: PropertyRules) {
         switch event {
         case .cancelRequested: self.isCancelled = true
         case .probed(_, let reports, _), .observed(_, let reports, _):
-            // Whoever looked at the target does not act blindly any more.
+            // After probing the target, the run no longer acts blindly.
             self.doubts.removeAll { doubt in
                 reports.contains { $0.target == doubt.target && $0.facts.count > 1 }
             }
@@ -102,7 +106,7 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    /// An act was decided and never sent: the run gave it up, or the engine died before it.
+    /// Withdraws an action that was decided but never sent, because the run dropped it or the engine crashed.
     mutating func withdraw(_ act: Action, _ rules: PropertyRules) {
         guard !self.underWay.isEmpty else {
             return
@@ -114,13 +118,13 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    /// A command's end was heard.
+    /// Records the end of a command.
     ///
-    /// When nobody waited for it any more, somebody has settled what became of it: then it leaves no new doubt.
+    /// If the run no longer waits for it, an operator has already resolved it, so it creates no new doubt.
     mutating func end(_ act: Action, _ report: CommandReport, isWaitedFor: Bool, _ rules: PropertyRules) {
         self.withdraw(act, rules)
         guard case .inDoubt = report.ending, act.effectClass.changesTheWorld else {
-            // The engine that is back has asked the target, and the receipt there says what became of it.
+            // The restarted engine has queried the target, whose receipt gives the outcome.
             self.doubts.removeAll { $0.isAbout(act, rules) }
             return
         }
@@ -140,7 +144,7 @@ struct PropertyMonitor: Hashable, Sendable {
     }
 
     mutating func tell(_ notice: Notice, _ rules: PropertyRules) {
-        // Without a channel, nobody is told by it.
+        // A notice without channels notifies no one.
         self.isToldSinceWork = self.isToldSinceWork || !notice.channels.isEmpty
         for channel in notice.channels {
             self.channels |= rules.bit(ofChannel: channel) ?? 0
@@ -162,7 +166,7 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    /// Holds a step that decides no act against what had to come before it.
+    /// Checks the ordering properties of a step without an action.
     private func judge(_ key: StepKey, maySkip: Bool, _ rules: PropertyRules) -> [Finding] {
         guard !rules.orders.isEmpty, !key.isUndo else {
             return []
@@ -194,7 +198,7 @@ struct PropertyMonitor: Hashable, Sendable {
     private mutating func leave(_ key: StepKey, _ outcome: Outcome, _ rules: PropertyRules) {
         let step = rules.places.step(key)
         if self.grants.contains(where: { !$0.isEmpty && $0.hasPrefix("\(key)[") }) {
-            // What comes after a loop may rest on what was asked in it.
+            // Steps after a loop may rely on an approval inside it.
             self.grants.removeAll { $0.hasPrefix("\(key)[") }
             self.grant(in: key.iteration)
         }
@@ -202,11 +206,11 @@ struct PropertyMonitor: Hashable, Sendable {
             return
         }
         if role.mayFailUntold, outcome != .succeeded, !key.isFinal {
-            // What another branch said while this was under way was not about its failure.
+            // A notification from another branch during this step was not about this step's failure.
             self.isToldSinceWork = false
         }
         self.isRefused = role.isGate ? outcome != .succeeded : self.isRefused
-        // A notice that got lost has been sent: no runbook can do more.
+        // A lost notification counts as sent, because no runbook can do more.
         guard outcome == .succeeded || outcome == .failed && role.isNotice else {
             return
         }
@@ -226,9 +230,9 @@ struct PropertyMonitor: Hashable, Sendable {
         }
     }
 
-    // MARK: Judgement
+    // MARK: Property checks
 
-    /// An act was decided: everything that must hold before one is judged here, on what the run knows.
+    /// Checks all invariants that must hold when an action is decided, using the run's own knowledge.
     mutating func decide(_ act: Action, _ machine: RunMachine, _ rules: PropertyRules) -> [Finding] {
         var findings: [Finding] = []
         let steps = rules.places.steps(act.step)
@@ -324,7 +328,7 @@ extension PropertyRules {
         self.plan.properties.contains { if case .neverTogether(let pair) = $0 { pair.contains(step) } else { false } }
     }
 
-    /// Whether what the run knows allows it to take this voter away.
+    /// Checks that the run's knowledge allows it to take this voter down.
     fileprivate func quorumFindings(_ act: Action, _ machine: RunMachine) -> [Finding] {
         let inventory = machine.binding.inventory
         guard let target = act.target, let node = inventory[target],

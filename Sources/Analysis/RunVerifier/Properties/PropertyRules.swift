@@ -5,9 +5,9 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What is proved: the runbook's own properties, and those that every runbook must have.
+/// A property to verify: one of the runbook's own, or a built-in one.
 package enum Property: Hashable, Sendable {
-    /// By its place in the runbook's list.
+    /// A property of the runbook, by its index.
     case own(Int)
     case everyPathEnds
     case everyStepCanBeReached
@@ -26,13 +26,13 @@ package enum Property: Hashable, Sendable {
     ]
 }
 
-/// A property that does not hold, with what was seen.
+/// A violated property, with a description.
 struct Finding: Hashable, Sendable {
     var property: Property
     var text: String
 }
 
-/// The properties of one plan, prepared so that a path can remember what they need in a few bits.
+/// A plan's properties, compiled so that a path's history fits in a few bits.
 final class PropertyRules: Sendable {
     struct Never: Sendable {
         var property: Property
@@ -41,47 +41,49 @@ final class PropertyRules: Sendable {
         var isAboutTruth: Bool
     }
 
-    /// An order whose second step decides no act: it is judged when that step is at work.
+    /// An ordering property whose second step has no action, so it is checked when that step runs.
     struct Order: Sendable {
         var property: Property
         var first: StepName
         var then: StepName
-        /// Whether the step may be skipped, which is known only when it is left.
+        /// Whether the step may be skipped, which is known only when it ends.
         var maySkip: Bool
     }
 
-    /// What properties ask about a step whenever it is entered or left.
+    /// The attributes of a step that properties need when it starts or ends.
     struct Role: Sendable {
-        /// It looks or acts: to be told before it is not to be told of what it came to.
+        /// Whether it probes or acts, so that an earlier notification cannot cover its outcome.
         var isWork = false
         var isNotice = false
         var isGate = false
-        /// Its `retry` has a budget, so that it counts how long its acts take.
+        /// Whether its `retry` has a time budget, so that the duration of its actions matters.
         var isTimed = false
-        /// By which its success is remembered.
+        /// The bit that records its success.
         var bit: UInt64 = 0
-        /// Whether it is work that tells nobody anything itself.
+        /// Whether it is work that sends no notification itself.
         var mayFailUntold = false
-        /// The steps whose doubts its success puts right.
+        /// The steps for which it is the remedy after a doubt.
         var remedied: [StepName] = []
     }
 
-    /// With the names that ``places`` gives to its steps.
+    /// The plan with the step names that ``places`` assigns.
     let plan: Plan
-    /// Channels whose use is remembered, by bit.
+    /// The channels whose use is recorded, by bit.
     private let channels: [String]
     let nevers: [Never]
     let orders: [Order]
-    /// Of orders whose steps stand in one loop, the innermost: each iteration has to keep them by itself.
+    /// The innermost loop of each ordering property whose steps share one.
+    ///
+    /// Each iteration must satisfy it separately.
     let loops: [(first: StepName, then: StepName, loop: StepName)]
     let places: StepLocations
     private let roles: [StepName: Role]
-    /// By step: the states whose acts may be the same command.
+    /// The states that may send the same command, by step.
     private let kin: [StepName: [StateID]]
     private let dangerous: [StateID]
-    /// A remembered step, and the states before which it must have succeeded.
+    /// Each recorded step's bit, with the states that require its success.
     private let awaited: [(bit: UInt64, by: [StateID])]
-    /// Remembered steps that every path must have passed at its end.
+    /// The bits of the steps that every path must pass.
     private let passed: UInt64
 
     init(_ walked: Plan) {
@@ -169,7 +171,7 @@ final class PropertyRules: Sendable {
         return if case .forEach = outer?.action { inner ?? outer?.step } else { inner }
     }
 
-    /// The bits by which something that can still come is judged.
+    /// Returns the bits that a remaining property check still needs.
     func bitsThatMatter(_ live: PlanRelevance.Live) -> UInt64 {
         self.awaited.reduce(self.passed) { bits, awaited in
             awaited.by.contains { live.isAhead($0) } ? bits | awaited.bit : bits
@@ -185,12 +187,12 @@ final class PropertyRules: Sendable {
         self.kin[step]?.contains { live.isAhead($0) } ?? true
     }
 
-    /// Nothing for a step that the plan does not have.
+    /// Returns `nil` for a step that is not in the plan.
     func role(of step: StepName) -> Role? {
         self.roles[step]
     }
 
-    /// Nothing, when its success is not remembered.
+    /// Returns `nil` if the step's success is not recorded.
     func bit(of step: StepName) -> UInt64? {
         self.roles[step].flatMap { $0.bit == 0 ? nil : $0.bit }
     }
@@ -201,7 +203,7 @@ final class PropertyRules: Sendable {
 }
 
 extension PlanAction {
-    /// Whether the two can come to one command; what is told of it is its summary.
+    /// Whether the two actions can produce commands with the same summary.
     fileprivate func mayBe(_ other: PlanAction) -> Bool {
         switch (self, other) {
         case (.run(let mine), .run(let theirs)):

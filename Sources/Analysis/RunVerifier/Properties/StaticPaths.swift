@@ -60,7 +60,7 @@ struct StaticPaths {
         }
     }
 
-    // MARK: Walking
+    // MARK: Traversal
 
     private mutating func walk(_ region: RegionID, _ scope: inout Scope) {
         let states = self.plan[region].states

@@ -5,7 +5,7 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What holds for want of anything that it could be about: acts that no path decides, and steps that have none.
+/// Detects properties that hold vacuously, because no path decides the relevant actions or the steps have none.
 struct Vacuity {
     let plan: Plan
     let exploration: Exploration
@@ -15,14 +15,14 @@ struct Vacuity {
         self.exploration = exploration
     }
 
-    /// The ways that conditions never went, in words.
+    /// Descriptions of the branches that were never taken.
     var untried: [String] {
         self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
             self.exploration.decisions.untried(at: state, among: self.plan[id.region].states)
         }
     }
 
-    /// The steps that were come to and decide by what the pretend world does not vary, in words.
+    /// Describes the reached steps that decide on values that the model does not vary.
     func fixedReadings(of verification: Verification) -> [String] {
         let readings = FixedReadings(self.plan, verification.binding, hasLabels: verification.assumptions.isConfigured)
         return self.plan.states.map(\.state).filter { self.exploration.reached.contains($0.step) }.flatMap { state in
@@ -30,7 +30,8 @@ struct Vacuity {
         }
     }
 
-    /// The steps with a way that was never tried and passes by what a property rests on: it may hold only in the pretend world.
+    /// Returns the steps with an untried branch that bypasses a property's safeguard, so that it may hold only in the
+    /// model.
     func bypasses(of property: Property) -> [(part: StaticPaths.Part, reason: String)] {
         self.plan.states.filter { self.exploration.reached.contains($0.state.step) }.flatMap { id, state in
             var found: [(part: StaticPaths.Part, reason: String)] = []
@@ -52,7 +53,7 @@ struct Vacuity {
                 && self.isJudged(property, outside: [state])
     }
 
-    /// Whether the property is judged at a step that is neither one of these nor nested with one of them.
+    /// Whether the property is checked at a step that is neither one of these nor nested with one of them.
     private func isJudged(_ property: Property, outside states: [PlanState]) -> Bool {
         self.plan.states.contains { _, other in
             self.isJudged(property, at: other)
@@ -63,7 +64,7 @@ struct Vacuity {
         }
     }
 
-    /// Whether the arrows lead through a branch to what a property is about, and through nothing that it rests on.
+    /// Whether a branch can reach the property's subject without passing any of its safeguards.
     private func mayBreak(_ property: Property, from choice: StateID, to next: Int) -> Bool {
         let states = self.plan[choice.region].states
         let isTold = property == .aPersonIsTold
@@ -132,7 +133,7 @@ struct Vacuity {
         state.action.acting?.effect.changesTheWorld ?? false
     }
 
-    /// Why the property says nothing, whatever the run does: it is about the acts of a step that has none.
+    /// Returns the reason that a property is meaningless, because it concerns the actions of a step that has none.
     func mistake(in property: PlanProperty) -> String? {
         if case .before = property {
             return nil
@@ -149,7 +150,7 @@ struct Vacuity {
         }
     }
 
-    /// Why nothing was proved of the property, although nothing speaks against it.
+    /// Returns the reason that a property was not verified although no violation was found.
     func reason(for property: PlanProperty) -> String? {
         for step in property.judgedSteps {
             if !self.plan.acts(in: step) {
@@ -178,7 +179,9 @@ extension PlanState {
 }
 
 extension PlanProperty {
-    /// The steps at whose acts it is judged; one that is judged at the end or all the time has none.
+    /// The steps at whose actions it is checked.
+    ///
+    /// Empty for a property that is checked at the end or continuously.
     var judgedSteps: [StepName] {
         switch self {
         case .neverStep(let step, _), .neverInTruth(let step, _), .before(_, let step), .afterInDoubt(let step, _):
@@ -190,7 +193,7 @@ extension PlanProperty {
 }
 
 extension Plan {
-    /// The channels that its steps tell, without those of gates.
+    /// The channels that its steps notify, excluding those of gates.
     fileprivate var channels: [String] {
         let told = self.states.flatMap { _, state -> [String] in
             if case .notify(let action) = state.action { action.channels } else { [] }

@@ -5,9 +5,9 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// The report for a reader and for a program.
+/// The text and JSON forms of the report.
 extension VerificationReport {
-    /// The least unlucky violation that can be shown step by step.
+    /// The counterexample with the fewest faults.
     package var firstTrace: Trace? {
         self.traces.min { $0.weight < $1.weight }
     }
@@ -116,7 +116,7 @@ extension VerificationReport {
         }
     }
 
-    /// What there is most of, and what makes it less.
+    /// A description of what caused the state explosion and how to reduce it.
     private var whatBlewUp: String {
         let exploration = self.exploration
         let plain = exploration.statesByLuck.first ?? 0
@@ -277,7 +277,7 @@ extension Trace.Line {
 }
 
 extension Trace {
-    /// Marks the steps of the way in a Mermaid flowchart, the last one most.
+    /// The Mermaid classes that highlight the trace's steps, with extra emphasis on the last.
     package var mermaidClasses: String {
         var lines = [
             "  classDef walked stroke:#d97706,stroke-width:3px", "  classDef violated fill:#fecaca,stroke:#b91c1c",

@@ -5,12 +5,12 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What was proved, what not, and within which bounds.
+/// The verdict of each property, and the bounds under which it holds.
 package struct VerificationReport: Sendable {
     package enum Verdict: Sendable {
         case holds
         case violated(reason: String, Trace?)
-        /// The search ended before it could tell.
+        /// The search ended before it reached a verdict.
         case open
         /// The search did not exercise something that the property depends on.
         case notChecked(reason: String)
@@ -32,18 +32,20 @@ package struct VerificationReport: Sendable {
     package var nodes: Int
     package var assumptions: Assumptions
     package var worst: Milliseconds
-    /// The same when nobody comes to settle what is in doubt; nothing when no run waits for that.
+    /// The worst case if no operator resolves a doubt, or `nil` if no run waits for that.
     package var worstInDoubt: Milliseconds?
-    /// What programs print and servers answer here, besides nothing.
+    /// The non-empty command outputs and response bodies that were tried.
     let texts: [String]
     package var dominating: StepName?
-    /// The least that a run takes on which nothing goes wrong.
+    /// The minimum duration of a run without failures.
     package var best: Milliseconds
-    /// Why the longest way has no bound; nothing when it has one.
+    /// The reason that the worst case is unbounded, or `nil` if it is bounded.
     package var boundless: String?
-    /// The values of parameters and settings, which are the same in all of the proof.
+    /// The values of the parameters and settings, which are fixed for the whole search.
     package var values: [String]
-    /// Ways that conditions never went; empty where the search did not come to its end.
+    /// The branches that were never taken.
+    ///
+    /// Empty if the search was incomplete.
     package var untried: [String]
     let hasBrokers: Bool
     /// The steps that the search did not exercise and that are not excused.
@@ -233,12 +235,14 @@ package struct VerificationReport: Sendable {
     }
 }
 
-/// The longest that a run can take, its end included.
+/// The worst-case duration of a run, including its cleanup.
 struct TimeBound {
     let longest: Milliseconds
     let reason: String
     let boundless: String?
-    /// When nobody comes to settle a doubt, which only a deadline ends; nothing when no run waits for that.
+    /// The worst case if no operator resolves a doubt, which only a deadline ends.
+    ///
+    /// `nil` if no run waits for that.
     let inDoubt: Milliseconds?
 
     static func words(inDoubt length: Milliseconds) -> String {
@@ -251,7 +255,7 @@ struct TimeBound {
         let preview = verification.preview
         let doubted = exploration.decisions.doubted
         self.inDoubt = doubted.isEmpty ? nil : PlanPreview(of: verification.actual, unsettled: doubted).longest
-        // The deadlines of the plan that is explored are stretched; those of the preview are the runbook's own.
+        // The explored plan has stretched deadlines, but the preview has the runbook's own.
         self.longest = preview.longest
         self.boundless = preview.boundlessText
         let step = preview.dominating.map { ", mostly in '\($0)'" } ?? ""
@@ -277,7 +281,7 @@ extension Property {
 }
 
 extension PlanProperty {
-    /// As a runbook writes it.
+    /// The property in runbook syntax.
     package var text: String {
         switch self {
         case .neverStep(let step, let condition): "never '\(step)' unless \(condition.text)"

@@ -6,17 +6,19 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// A way of the search, played by a run of its own in the simulator's world.
+/// Replays a verifier trace with a separate run in the simulator's cluster model.
 ///
-/// The two worlds share no physics. The way says what happens in which order, what people and programs say and which answer is wrong; what
-/// probes see of members and brokers, and whether data is harmed, the simulator says.
+/// The two models share no code. The trace supplies the order of events, the votes, the program outputs and the wrong
+/// answers. The simulator supplies the probe results of members and brokers, and decides whether data is harmed.
 struct SimulatedReplay {
     private let setting: SearchSetting
     private var desk: RunSearchState
     private var world: SteppedCluster
     private var downByUs: Set<NodeName> = []
     private var findings: [Finding] = []
-    /// Where it did not go as in the search; nothing more is played from there.
+    /// The point at which the replay diverged from the search.
+    ///
+    /// Nothing is replayed after it.
     private(set) var parting: String?
 
     init(_ setting: SearchSetting, world: AbstractCluster) {
@@ -43,7 +45,7 @@ struct SimulatedReplay {
         }
     }
 
-    /// Whether the way so far ends with this property broken.
+    /// Whether the trace so far ends with a violation of this property.
     func breaks(_ property: Property) -> Bool {
         guard self.parting == nil else {
             return false
@@ -58,7 +60,7 @@ struct SimulatedReplay {
         }
     }
 
-    /// Lets something happen in the world.
+    /// Applies a cluster move.
     mutating func follow(_ move: Move) {
         let rules = self.setting.rules
         if case .fault(let fault, let node) = move {
@@ -78,7 +80,7 @@ struct SimulatedReplay {
         self.downByUs = self.downByUs.filter { !self.world.isUp($0) }
     }
 
-    /// Gives the run what `other` has just been given, as it is in this world.
+    /// Gives the run the event that `other` has just received, with the simulator's facts.
     mutating func follow(_ move: Move, _ event: RunSearchState.Event, beside other: RunSearchState) {
         guard self.parting == nil else {
             return
@@ -136,7 +138,7 @@ struct SimulatedReplay {
         switch order.question {
         case .ssh, .http, .generic: return said
         case .tcp, .zookeeper, .kafka:
-            // Consumers and reassignments have physics in neither world.
+            // Neither model covers consumers or reassignments.
             let facts = self.world.facts(of: node, asking: order.question)
             let chosen = said.facts.filter {
                 $0.key.hasPrefix("lag_") || $0.key == "reassigning" && facts[$0.key] != nil
@@ -147,7 +149,7 @@ struct SimulatedReplay {
 }
 
 extension RunSearchState {
-    /// Whether the same moves can come next, and mean the same.
+    /// Whether both states enable the same moves with the same meaning.
     fileprivate func waits(like other: RunSearchState) -> Bool {
         let asks = [self, other].map { desk in desk.asks.reduce(into: StateFingerprint()) { $1.mix(into: &$0) } }
         return asks[0] == asks[1] && self.whereabouts == other.whereabouts && self.clocks == other.clocks

@@ -5,16 +5,19 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Which step a key means, and where that stands: its line, and of a runbook that is called its name, for that is another file.
+/// Maps step keys to steps and their source positions, which include the runbook's name for a called runbook.
 ///
-/// A runbook that is called may use the names of its caller. So its steps go by the calls that lead to them: `restart/look`.
+/// A called runbook may reuse its caller's step names, so its steps are qualified by their calls, as in
+/// `restart/check`.
 struct StepLocations: Sendable {
     struct Spot: Hashable, Sendable {
         var runbook: String?
         var line: Int
     }
 
-    /// With those names, for whoever judges a run; no machine can walk it.
+    /// The plan with qualified step names.
+    ///
+    /// It is only for property checks and cannot be executed.
     private(set) var plan: Plan
     private var spots: [StepName: Spot] = [:]
     private var calls: Set<StepName> = []
@@ -49,12 +52,14 @@ struct StepLocations: Sendable {
         self.spots[self.step(key)]
     }
 
-    /// The step itself, or the one that it undoes.
+    /// Returns the key's step, or for an undo the step that it undoes.
     func step(_ key: StepKey) -> StepName {
         self.calls.isEmpty ? key.stepName : self.names(key).last ?? key.stepName
     }
 
-    /// The step and those that it stands in, outermost first; what undoes a step is none of them.
+    /// Returns the step and its enclosing steps, outermost first.
+    ///
+    /// An undo belongs to none.
     func steps(_ key: StepKey) -> [StepName] {
         key.isUndo ? [] : self.names(key)
     }
@@ -70,13 +75,13 @@ struct StepLocations: Sendable {
 }
 
 extension StepKey {
-    /// What the keys of all steps begin with that are in the same iteration of the loop: `start[2]/`.
+    /// Returns the key prefix of the current iteration of `loop`, such as `start[2]/`.
     func iteration(of loop: StepName) -> String {
         let count = (self.names.firstIndex(of: loop) ?? -1) + 1
         return self.text.split(separator: "/").prefix(count).map { "\($0)/" }.joined()
     }
 
-    /// The same of the innermost loop around it; empty outside of loops.
+    /// The key prefix of the innermost loop's iteration, or an empty string outside loops.
     var iteration: String {
         let parts = self.text.split(separator: "/").dropLast()
         // Branches have names, and no name begins with a digit.
@@ -84,7 +89,7 @@ extension StepKey {
         return last.map { parts[...$0].map { "\($0)/" }.joined() } ?? ""
     }
 
-    /// Whether it undoes the step after which it is called.
+    /// Whether this is the undo of the step that it is named after.
     var isUndo: Bool {
         self.text.hasPrefix("undo/")
     }
@@ -94,7 +99,7 @@ extension StepKey {
         self.text.dropFirst(self.isUndo ? "undo/".count : 0)
     }
 
-    /// Whether it belongs to the list at the very end, which cleans up.
+    /// Whether it belongs to `finally`.
     var isFinal: Bool {
         self.text.hasPrefix("finally/")
     }

@@ -5,16 +5,16 @@ import RunCore
 import RunPlan
 package import RunVocabulary
 
-/// The way to a violation, carried out again from its beginning.
+/// A counterexample: the path to a violation, replayed from its initial state.
 package struct Trace: Sendable {
     package struct Line: Hashable, Sendable {
         package var at: Instant
-        /// Of the runbook; nothing for what happens in the world.
+        /// The line in the runbook, or `nil` for a cluster event.
         package var line: Int?
-        /// The runbook that is called there, whose line it is.
+        /// The called runbook that the line belongs to.
         package var runbook: String?
         package var text: String
-        /// Whether it counts as bad luck.
+        /// Whether it is an injected fault.
         package var isBadLuck = false
         /// Lines of the lowest importance are left out first.
         var importance = 1
@@ -23,18 +23,20 @@ package struct Trace: Sendable {
     package var lines: [Line]
     package var violation: String
     package var luck: FaultBudget
-    /// The states of the plan that were walked through, for a drawing.
+    /// The visited steps, for a diagram.
     package var path: [StepName]
-    /// Whether a fresh machine, given the same events, was at every step what the search had it to be.
+    /// Whether a fresh machine that received the same events matched the search at every step.
     package var isFaithful: Bool
     /// Whether the replay ended in the same finding.
     package var isConfirmed: Bool
-    /// How the way goes otherwise in the simulator's world; nothing when it comes to the same violation there.
+    /// How the trace differs in the simulator, or `nil` if it reaches the same violation there.
     package var otherwiseSimulated: String?
-    /// Less is better.
+    /// The cost of the trace.
+    ///
+    /// Lower is better.
     let weight: SearchQueue.Layer
 
-    /// A trace is at most so many lines, the violation included.
+    /// The maximum number of lines, including the violation.
     package static let lineLimit = 15
 
     init(
@@ -57,7 +59,7 @@ package struct Trace: Sendable {
         self.weight = weight
     }
 
-    /// Leaves out the least important lines, the earliest first, and says so.
+    /// Omits the least important lines, earliest first, and notes the omission.
     private static func shortened(_ lines: [Line]) -> [Line] {
         var kept = lines
         var isCut = false
@@ -86,7 +88,7 @@ package struct Trace: Sendable {
     }
 }
 
-/// Walks back to the beginning of a violation and carries it out again on a fresh run.
+/// Reconstructs the path to a violation and replays it on a fresh run.
 struct TraceBuilder {
     private let explorer: Explorer
 
@@ -94,7 +96,7 @@ struct TraceBuilder {
         self.explorer = explorer
     }
 
-    /// The states on the way to this one, itself the last, and at each the choice that leads on; nothing is chosen at the last.
+    /// Returns the states on the path to `state`, inclusive, and the choice taken at each but the last.
     private func way(to state: Int) -> (states: [Int], choices: [Int]) {
         var states = [state]
         var choices: [Int] = []
@@ -109,7 +111,7 @@ struct TraceBuilder {
         return (states.reversed(), choices.reversed())
     }
 
-    /// How the way to a state is not what the search had it to be, for a fresh machine or in the simulator's world.
+    /// Describes how the path to a state differs from the search on a fresh machine or in the simulator.
     func difference(onTheWayTo state: Int) -> String? {
         let (states, choices) = self.way(to: state)
         var replay = TraceReplay(self.explorer, world: self.explorer.world(of: states[0]))
@@ -140,7 +142,7 @@ struct TraceBuilder {
             luck = moves[choice].luck
             replay.follow(moves[choice].move)
         }
-        // The same run may have come there in several ways, and the words are about the one that is shown.
+        // Several paths may reach the same run state, so take the description from the one that is shown.
         let found = replay.findings.first { $0.property == violation.property }
         return Trace(
             lines: replay.lines,
@@ -157,13 +159,13 @@ struct TraceBuilder {
 }
 
 extension Verification {
-    /// The proof that looking steps up is as good as taking them: ways of the search, walked again by a fresh machine in a fresh world, and by
-    /// another in the simulator's.
+    /// Validates the cached transitions by replaying search paths with fresh machines, both in a fresh abstract cluster
+    /// and in the simulator's.
     ///
     /// - Parameters:
-    ///   - stride: the ways to every so many states are walked.
+    ///   - stride: The interval between the states whose paths are replayed.
     ///   - limit: The stride grows so that about this many states are compared at most.
-    /// - Returns: how many ways were walked, and in words those that did not go as in the search.
+    /// - Returns: The number of replayed paths, and a description of each one that differed from the search.
     package func walkedAgain(every stride: Int, atMost limit: Int = .max) -> (ways: Int, differing: [String]) {
         let explorer = self.explored()
         let builder = TraceBuilder(explorer)

@@ -6,7 +6,7 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// A run and a world, moved together as the search moved them, without any of its tables.
+/// Replays a path on a run and a cluster state, without the search's caches.
 struct TraceReplay {
     private let explorer: Explorer
     private var desk: RunSearchState
@@ -16,9 +16,9 @@ struct TraceReplay {
     private(set) var path: [StepName] = []
     private(set) var isFaithful = true
     private(set) var findings: [Finding] = []
-    /// How far the clock is ahead of the time that is told: the search stretches deadlines.
+    /// The offset of the clock from the reported time, caused by the search's stretched deadlines.
     private var stretch: Int64 = 0
-    /// When each step was entered, in the time that is told.
+    /// The reported time at which each step was entered.
     private var entered: [StepKey: Instant] = [:]
 
     init(_ explorer: Explorer, world: AbstractCluster) {
@@ -85,14 +85,14 @@ struct TraceReplay {
         Instant(milliseconds: self.desk.now.milliseconds - self.stretch)
     }
 
-    /// When it passes by the runbook's own word.
+    /// Returns the time at which a deadline passes according to the runbook.
     private func moment(of deadline: RunMachine.Deadline) -> Instant {
         let length = self.explorer.setting.lateness.length(of: deadline) ?? .zero
         let start = deadline.step.flatMap { self.entered[$0] } ?? Instant(milliseconds: 0)
         return max(self.now, start + length)
     }
 
-    /// What the move does to the world.
+    /// Applies the move to the cluster.
     private mutating func change(by move: Move) {
         let rules = self.explorer.setting.rules
         switch move {
@@ -113,7 +113,7 @@ struct TraceReplay {
         }
     }
 
-    /// The act that was asked for takes effect.
+    /// Applies the effect of a requested action.
     private mutating func complete(_ ask: Int) {
         let rules = self.explorer.setting.rules
         if let act = self.desk.asks[ask].act, let node = act.target.flatMap({ rules.index(of: $0) }) {
@@ -121,7 +121,7 @@ struct TraceReplay {
         }
     }
 
-    // MARK: Words
+    // MARK: Descriptions
 
     private mutating func say(
         _ text: String,
@@ -316,7 +316,7 @@ extension ClusterModel {
         }
     }
 
-    /// Who leads, where it is not who usually does.
+    /// Names the leader if it is not the default one.
     fileprivate func leadership(in world: AbstractCluster) -> String {
         let leader = self.leader(world).flatMap { $0 == self.members.last(where: { world[$0].isLively }) ? nil : $0 }
         let controllers = Set(self.brokers + self.controllers).sorted().filter { world[$0].isFavoured }
@@ -324,7 +324,9 @@ extension ClusterModel {
             + controllers.map { "; \(self.name($0)) is the controller" }.joined()
     }
 
-    /// How much is not well; to have lost data counts for more than to be down.
+    /// Scores how unhealthy the cluster is.
+    ///
+    /// Lost data weighs more than being down.
     func unwell(in world: AbstractCluster) -> Int {
         self.kinds.indices.reduce(0) { sum, index in
             let isLost = self.kinds[index] == .member && world[index].content < NodeState.wholeContent
@@ -332,7 +334,7 @@ extension ClusterModel {
         }
     }
 
-    /// What is not well, in the words of a report.
+    /// Describes the unhealthy nodes for a report.
     func trouble(in world: AbstractCluster) -> String {
         var all = self.kinds.indices.compactMap { self.description(of: $0, in: world) }
         let starting = self.kinds.indices.filter { world[$0].phase == .starting && !world[$0].isCut }
@@ -345,7 +347,7 @@ extension ClusterModel {
         return all.isEmpty ? "all nodes are healthy" : all.joined(separator: "; ")
     }
 
-    /// Nothing for a node that is well.
+    /// Returns `nil` for a healthy node.
     func description(of index: Int, in world: AbstractCluster) -> String? {
         let node = world[index]
         if node.isCut {

@@ -3,9 +3,10 @@
 
 import RunCore
 
-/// What the machine made of an answer, by desk and by what could be seen.
+/// A cache of the machine's response to a probe answer, keyed by run state and observable cluster state.
 ///
-/// Open addressing with linear probing, at most two thirds full. Keys are 128 bits that were mixed from all that tells two answers apart.
+/// It uses open addressing with linear probing, and is at most two thirds full. Keys are 128-bit hashes of everything
+/// that distinguishes two answers.
 struct AnswerTable: Sendable {
     private struct Slot: BitwiseCopyable, Sendable {
         var low: UInt64 = 0

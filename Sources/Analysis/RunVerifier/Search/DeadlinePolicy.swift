@@ -5,19 +5,19 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Whether deadlines can pass: a choice of the search, not of its clock.
+/// Determines whether deadlines can pass, which is a nondeterministic choice and does not depend on the search's clock.
 struct DeadlinePolicy: Sendable {
     enum Chance: Sendable {
         case never
-        /// The engine must have been away.
+        /// The deadline can pass only during an engine crash.
         case afterCrash
         case always
     }
 
-    /// Steps of the main list at whose end the run can have taken longer than its deadline, with all time-outs and retries.
+    /// The main-list steps by whose end the run can have exceeded its deadline, counting all timeouts and retries.
     private let late: Set<StepName>
     private let crash: Chance
-    /// As the runbook says them, for those who tell of it.
+    /// The deadlines as the runbook states them, for reports.
     private let runDeadline: Milliseconds?
     private let stepDeadlines: [StepName: Milliseconds]
 
@@ -70,11 +70,11 @@ struct DeadlinePolicy: Sendable {
     }
 
     func chance(of deadline: RunMachine.Deadline, _ machine: RunMachine) -> Chance {
-        // The bound of a step with a deadline is that deadline at most, so it can only be said that it may pass.
+        // A step's time bound is capped by its own deadline, so we can only assume that it may pass.
         guard deadline.step == nil else {
             return .always
         }
-        // People may take any time to settle a doubt.
+        // An operator may take arbitrarily long to resolve a doubt.
         guard machine.doubts.isEmpty else {
             return .always
         }

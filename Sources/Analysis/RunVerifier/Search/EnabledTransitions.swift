@@ -6,59 +6,67 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// What the search needs to know of a desk, without opening it: everything that can come next, short of what the world decides.
+/// The transitions that a run state enables, before the cluster state is taken into account.
 struct EnabledTransitions: Sendable {
-    /// One thing that can happen, without references.
+    /// One possible transition, stored without references.
     struct Draft: Sendable {
         enum Kind: Sendable {
-            /// It leads where the desk's edge leads.
+            /// A transition whose target is a fixed edge of the run state.
             case edge(slot: Int)
-            /// Where it leads depends on what the look sees of the world.
+            /// A probe answer, whose target depends on the cluster state.
             case answer(look: Int)
-            /// Likewise, and one node is seen as it is not: a draft for all of its guises.
+            /// A probe answer that is wrong about one node.
+            ///
+            /// It stands for all the possible wrong answers.
             case lies(look: Int, node: Int)
         }
 
         var kind: Kind
         var move: Move
-        /// What luck it takes.
+        /// The fault budget that it consumes.
         var price: UInt16 = 0
-        /// Whether one death of the engine that was spent before is enough.
+        /// Whether an earlier engine crash already pays for it.
         var isPaidByCrash = false
-        /// Whether it is so only while this node is cut off, or only while it is not.
+        /// A node that must be partitioned, or must not be, for this transition.
         var needs: (node: Int, isCut: Bool)?
-        /// What our act does to the world when the move happens.
+        /// The effect of our action on the cluster when the transition is taken.
         var completes: (effect: EffectClass, number: UInt16, node: Int)?
     }
 
-    /// What is asked, and which parts of the answer can still matter where it is asked.
+    /// A probe, and the parts of its answer that are live where it is sent.
     struct Question: Hashable, Sendable {
-        /// Nothing for what monitors see.
+        /// `nil` for a monitor observation.
         var words: ProbeRequest.Question?
         var targets: [NodeName]
         var live: ObjectIdentifier
     }
 
-    /// What an answer shows of the world.
+    /// The part of the cluster state that an answer reveals.
     struct Look: Sendable {
-        /// The number under which the search knows what is asked.
+        /// The search's number for the probe.
         var question: UInt32 = 0
-        /// The visible bits of every node that shows.
+        /// The bits of each node that the answer reveals.
         var mask = SIMD16<UInt16>(repeating: 0)
-        /// Whether the nodes show in the answers of others, so that a lie about one stands beside the truth.
+        /// Whether nodes appear in other nodes' answers, so that a wrong answer coexists with a true one.
         var isShared = false
-        /// Whether it makes a difference who leads; else to lead and to follow are both to serve.
+        /// Whether the leader's identity matters.
+        ///
+        /// Otherwise leading and following both count as serving.
         var showsLeader = true
-        /// The role bits of the members; other nodes keep something else there.
+        /// The members' role bits.
+        ///
+        /// Other nodes use those bits differently.
         var roles = SIMD16<UInt16>(repeating: 0)
 
-        /// How many things each target can say, and by place among them which nodes they are.
+        /// The number of possible answers of each target.
         var options = 1
-        /// How many answers there are with one text.
+        /// The number of answer combinations for one output text.
         var ways = 1
         var targets: [Int?] = []
 
-        /// Whether this combination differs from an earlier one: of a node that is cut off nothing is heard, whatever it says.
+        /// Whether this combination is distinct from the earlier ones.
+        ///
+        /// All answers of a partitioned node look the same.
         func isHeard(_ variant: Int, in world: AbstractCluster) -> Bool {
             var rest = variant % self.ways
             for target in self.targets {
@@ -70,7 +78,7 @@ struct EnabledTransitions: Sendable {
             return true
         }
 
-        /// What the answer depends on.
+        /// Returns the node bits that the answer depends on.
         func seen(of nodes: SIMD16<UInt16>) -> SIMD16<UInt16> {
             let seen = nodes & self.mask
             guard !self.showsLeader else {
@@ -83,20 +91,20 @@ struct EnabledTransitions: Sendable {
 
     private(set) var drafts: [Draft] = []
     private(set) var looks: [Look] = []
-    /// What each of the looks asks.
+    /// The probe of each pending answer.
     private(set) var questions: [Question] = []
     private(set) var slots = 0
     let outcome: RunOutcome?
-    /// The nodes whose state can make a difference to what is under way, a bit each.
+    /// A bit mask of the nodes that can affect the pending requests.
     private(set) var readNodes: UInt16 = 0
-    /// What of the world can make a difference to it from now on.
+    /// The part of the cluster state that is still relevant.
     private(set) var keeps = RelevanceMask.everything
-    /// Whether a later step can tell in which order brokers and quorum nodes changed.
+    /// Whether a later step can observe the order in which brokers and quorum nodes changed.
     let ordersKafka: Bool
     private let showsLeader: Bool
-    /// Whether anybody reads what a leader tells of the others.
+    /// Whether any expression reads a leader's facts about its followers.
     private let showsFollowers: Bool
-    /// How many texts are tried: one where nobody reads them.
+    /// The number of output texts to try, which is 1 if no expression reads them.
     private let textCount: Int
     /// Whether a condition can still read `reassigning`.
     private let readsReassigning: Bool
@@ -114,7 +122,7 @@ struct EnabledTransitions: Sendable {
             setting.view.reads(anyOf: Oracle.textFields, from: live) ? setting.oracle.texts.count : 1
         let rules = setting.rules
         guard desk.outcome == nil else {
-            // Elections go on after the run: what it did may come out only then.
+            // Elections continue after the run, and may reveal its effects only then.
             self.readNodes = rules.mask(rules.members)
             self.keeps = setting.keeping(nil)
             return
@@ -177,9 +185,9 @@ struct EnabledTransitions: Sendable {
         self.slots += 1
     }
 
-    // MARK: What was asked for
+    // MARK: Pending requests
 
-    /// - Returns: the nodes that it reads, a bit each.
+    /// Adds a request's transitions, and returns a bit mask of the nodes that it reads.
     private mutating func add(_ ask: RunSearchState.Ask, _ index: Int, _ setting: SearchSetting) -> UInt16 {
         let rules = setting.rules
         switch ask {
@@ -196,7 +204,7 @@ struct EnabledTransitions: Sendable {
             if case .kafka(let asked) = order.question, asked.contains(.replication), self.readsReassigning {
                 texts = 2
             }
-            // What programs of a site say has no physics: all that counts is whether they can be reached.
+            // The output of site programs is not modelled, so only the node's reachability matters.
             let shown =
                 switch order.question {
                 case .zookeeper, .kafka: NodeState.visibleBits
@@ -210,7 +218,7 @@ struct EnabledTransitions: Sendable {
                 Question(words: order.question, targets: order.targets, live: ObjectIdentifier(self.live))
             )
             self.addLook(index, targets, (options, ways, texts), shown, tellingOf: others, mayLie: mayLie, setting)
-            // Of ZooKeeper, a broker's answer shows only whether there is a quorum.
+            // A broker's answer reveals only whether ZooKeeper has a quorum.
             for member in asksCluster ? rules.members.filter({ !targets.contains($0) }) : [] {
                 self.looks[self.looks.count - 1].mask[member] = NodeState.roleBits
             }

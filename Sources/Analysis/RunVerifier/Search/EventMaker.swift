@@ -6,9 +6,9 @@ import RunPlan
 import RunSimulator
 import RunVocabulary
 
-/// Turns a move into what the run hears.
+/// Converts a move into an event for the run.
 ///
-/// What a node says hangs on few bits of it as a rule, so the same facts are handed out again.
+/// A node's answer usually depends on few of its bits, so the facts are cached.
 struct EventMaker: Sendable {
     private let rules: ClusterModel
     private let oracle: Oracle
@@ -127,7 +127,7 @@ struct EventMaker: Sendable {
         return ProbeReport(target: name, facts: facts)
     }
 
-    /// What was asked, and all of the world that can show in the answer.
+    /// A cache key: the probe and the part of the cluster state that its answer can reveal.
     private struct Look: Hashable {
         let question: UInt64
         var world = AbstractCluster()
@@ -137,7 +137,7 @@ struct EventMaker: Sendable {
         }
     }
 
-    /// So many answers are kept.
+    /// The maximum number of cached answers.
     private static let knownLimit = 10_000
 
     private mutating func answer(to look: Look, _ make: (ClusterModel) -> [String: Fact]) -> [String: Fact] {
@@ -176,7 +176,7 @@ struct EventMaker: Sendable {
             )
         case .kafka(let asked):
             look = Look(question: look.question | 2 << 40 | Self.mask(asked, KafkaProbeSpec.allCases) << 44)
-            // A broker tells of the others, too.
+            // A broker also reports on other nodes.
             look.world.nodes = world.nodes & SIMD16(repeating: NodeState.visibleBits)
         case .tcp, .http, .ssh, .generic:
             return self.rules.facts(of: index, asking: question, node, world)
@@ -184,7 +184,7 @@ struct EventMaker: Sendable {
         return self.answer(to: look) { $0.facts(of: index, asking: question, node, world) }
     }
 
-    /// A bit for each of `all` that is among those asked.
+    /// Returns a bit mask of the elements of `all` that are in `asked`.
     private static func mask<Question: Equatable>(_ asked: [Question], _ all: [Question]) -> UInt64 {
         var mask: UInt64 = 0
         for (place, question) in all.enumerated() where asked.contains(question) {
@@ -202,7 +202,7 @@ struct EventMaker: Sendable {
 }
 
 extension PropertyRules {
-    /// The act is about to be sent: what must hold in the world, whatever the run has seen of it.
+    /// Checks the invariants on the true cluster state before an action is sent, regardless of what the run observed.
     func truthFindings(
         _ act: Action,
         _ machine: RunMachine,

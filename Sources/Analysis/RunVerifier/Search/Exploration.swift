@@ -4,34 +4,34 @@
 import RunCore
 package import RunVocabulary
 
-/// What was found from some of the beginnings.
+/// The results of a search from a set of initial states.
 package struct Exploration: Sendable {
     package enum Ending: String, Hashable, Sendable {
         case complete
-        /// The search reached the number of states that it may explore.
+        /// The search reached its state limit.
         case stateLimit = "state_limit"
-        /// The search reached the memory that it may take.
+        /// The search reached its memory limit.
         case memoryLimit = "memory_limit"
     }
 
-    /// Those of which it was worked out what comes next.
+    /// The number of expanded states.
     package var states = 0
-    /// Those that were come to, explored or not: they take the room.
+    /// The number of discovered states, expanded or not, which determines memory use.
     package var found = 0
     package var transitions = 0
-    /// States of the run itself.
+    /// The number of distinct run states.
     package var desks = 0
-    /// States of the cluster.
+    /// The number of distinct cluster states.
     package var worlds = 0
     package var machineSteps = 0
     package var bytesPerState = 0
     package var ending = Ending.complete
-    /// How many states take so much bad luck in all.
+    /// The number of states by total injected faults.
     package var statesByLuck: [Int] = []
-    /// How many states there are with this step under way, the innermost one.
+    /// The number of states by innermost running step.
     package var statesByStep: [StepName: Int] = [:]
     package var reached: Set<StepName> = []
-    /// Steps of which an act was decided, and those around them.
+    /// The steps that decided an action, and their enclosing steps.
     package var acting: Set<StepName> = []
     package var outcomes: Set<RunOutcome> = []
     package var violations: [Property: Trace] = [:]
@@ -68,7 +68,7 @@ package struct Exploration: Sendable {
         }
     }
 
-    /// The steps with the most states, those with the most first.
+    /// Returns the steps with the most states, in descending order.
     package func crowdedSteps(_ limit: Int) -> [(step: StepName, states: Int)] {
         self.statesByStep.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.prefix(limit).map { ($0.key, $0.value) }
     }
@@ -79,7 +79,7 @@ package struct Exploration: Sendable {
 }
 
 extension SearchShard {
-    /// How many states there are with each step under way, the innermost one.
+    /// The number of states by innermost running step.
     fileprivate var statesByStep: [StepName: Int] {
         var counts = [Int](repeating: 0, count: self.desks.count)
         for index in 0..<self.store.count {

@@ -6,30 +6,32 @@ import RunPlan
 import RunVocabulary
 import Synchronization
 
-/// Calls `body` with each number below the count, at the same time as far as there are cores.
+/// Calls `body` with each number below `count`, in parallel on the available cores.
 package typealias ParallelRunner = @Sendable (_ count: Int, _ body: @Sendable (Int) -> Void) -> Void
 
-/// Goes through every state of plan × world within the assumptions, least bad luck first.
+/// Explores every state of the plan and the cluster within the assumptions, fewest faults first.
 ///
 /// ```
-///     states that take the least luck and the fewest steps ──▶ each part expands its own ──▶ letters are exchanged ──┐
-///               ▲────────────────────────────────────────────────────────────────────────────────────────────────────┘
+///     states with the fewest faults and steps ──▶ each shard expands its own ──▶ successors are exchanged ──┐
+///               ▲───────────────────────────────────────────────────────────────────────────────────────────┘
 /// ```
 ///
-/// The states are shared out among a fixed number of parts (``SearchShard``), by what the run is in them, whatever the number of cores: what is
-/// found, and in which order, does not depend on who was faster.
+/// States are partitioned by run state into a fixed number of shards (``SearchShard``), regardless of the number of
+/// cores. The findings and their order therefore do not depend on thread timing.
 struct Explorer: Sendable {
     struct Violation: Sendable {
         var property: Property
         var text: String
-        /// The state before the last move, and the move.
+        /// The state before the last move, and that move's index.
         var state: Int
         var choice: Int
-        /// Less is better: bad luck first, then length.
+        /// The cost of the counterexample, by faults and then by length.
+        ///
+        /// Lower is better.
         var weight: SearchQueue.Layer
     }
 
-    /// Why the search ended.
+    /// The reason that the search ended.
     enum Ending: Sendable {
         case complete
         case stateLimit
@@ -45,7 +47,7 @@ struct Explorer: Sendable {
     }
 
     static let partCount = 2
-    /// Fewer states than this are not worth a second core.
+    /// The minimum number of states for which a second core pays off.
     private static let worthSharing = 32
 
     let setting: SearchSetting
@@ -58,7 +60,7 @@ struct Explorer: Sendable {
         self.parts = (0..<Self.partCount).map { SearchShard(setting, number: $0, of: Self.partCount) }
     }
 
-    /// Asks `mayGoOn` now and then whether there is memory left.
+    /// Explores all states, calling `mayGoOn` periodically to check the memory limit.
     mutating func explore(
         from worlds: [AbstractCluster],
         with crew: @escaping ParallelRunner,
@@ -66,7 +68,7 @@ struct Explorer: Sendable {
     ) {
         let desk = RunSearchState(self.setting.binding)
         let desktops = self.parts.map { RunStateTable($0) }
-        // Let go of them, so that they are changed in place.
+        // Release the references, so that the shards are mutated in place.
         self.parts = []
         for desktop in desktops {
             desktop.part.withLock { $0.begin(with: desk, in: worlds) }
@@ -107,19 +109,21 @@ struct Explorer: Sendable {
         }
     }
 
-    // MARK: For those who look back
+    // MARK: Trace reconstruction
 
     private func find(_ state: Int) -> (part: Int, index: Int) {
         (state % Self.partCount, state / Self.partCount)
     }
 
-    /// The state from which it was come to first, and by which of its choices; a beginning was come to from itself.
+    /// Returns the state from which this one was first reached, and the choice taken.
+    ///
+    /// An initial state is its own parent.
     func origin(of state: Int) -> (parent: Int, choice: Int) {
         let place = self.find(state)
         return self.parts[place.part].store.origin(of: place.index)
     }
 
-    /// The moves of a state in the order in which the search numbers them.
+    /// Returns a state's moves in the search's order.
     func moves(of state: Int) -> [(move: Move, luck: FaultBudget)] {
         let place = self.find(state)
         var part = self.parts[place.part]
@@ -133,7 +137,7 @@ struct Explorer: Sendable {
         return part.worlds[part.store.key(at: place.index).world]
     }
 
-    /// What of this world can still matter in the state.
+    /// Reduces a cluster state to the part that is relevant in this search state.
     func settled(_ world: AbstractCluster, at state: Int) -> AbstractCluster {
         let place = self.find(state)
         let part = self.parts[place.part]
@@ -158,7 +162,7 @@ struct Explorer: Sendable {
         return Array(best.values)
     }
 
-    /// All states in the order in which they are numbered.
+    /// All state numbers, in order.
     var states: [Int] {
         self.parts.flatMap { part in (0..<part.store.count).map { $0 * Self.partCount + part.number } }
     }

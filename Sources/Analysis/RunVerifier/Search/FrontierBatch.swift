@@ -3,9 +3,9 @@
 
 import RunCore
 
-/// What one part of the search has found for another between two exchanges.
+/// The states that one shard has found for another between two exchanges.
 struct FrontierBatch: Sendable {
-    /// A state, by the numbers that the sender gave to its desk and its world when it introduced them.
+    /// A state, identified by the sender's numbers for its run state and cluster state.
     struct FrontierState: BitwiseCopyable, Sendable {
         var desk: UInt32
         var world: UInt32
@@ -14,15 +14,15 @@ struct FrontierBatch: Sendable {
         var choice: UInt16
     }
 
-    /// Those that are mentioned for the first time.
+    /// The run states that are sent for the first time.
     var desks: [(fingerprint: StateFingerprint, desk: RunSearchState)] = []
     var worlds: ContiguousArray<AbstractCluster> = []
     var letters: ContiguousArray<FrontierState> = []
 }
 
-/// What a part sends, and whom it knows by the numbers of others.
+/// A shard's outgoing batches, and its mapping of other shards' numbers.
 ///
-/// Each part numbers desks and worlds by itself. A desk and a world are sent once; after that a number stands for them.
+/// Each shard numbers run states and cluster states independently. Each is sent in full once, and by number afterwards.
 struct FrontierOutbox: Sendable {
     private struct RemoteShard: Sendable {
         var owner: Int
@@ -30,13 +30,13 @@ struct FrontierOutbox: Sendable {
     }
 
     private var out: [FrontierBatch]
-    /// Desks of others, in the order in which this part met them.
+    /// The run states of other shards, in the order in which this shard found them.
     private var strangers: ContiguousArray<RemoteShard> = []
     private var introduced: [UInt32]
-    /// By receiver and own number: the number under which a world was introduced.
+    /// The number under which each cluster state was sent, by receiver and local number.
     private var worldsSent: [ContiguousArray<UInt32>]
     private var worldsIntroduced: [UInt32]
-    /// By sender and the sender's number: the own one.
+    /// The local number, by sender and the sender's number.
     private var desksKnown: [ContiguousArray<UInt32>]
     private var worldsKnown: [ContiguousArray<UInt32>]
 
@@ -51,7 +51,7 @@ struct FrontierOutbox: Sendable {
 
     // MARK: Sending
 
-    /// - Returns: what the desk is called here from now on.
+    /// Sends a run state to its owner, and returns its local number.
     mutating func introduce(_ desk: RunSearchState, _ fingerprint: StateFingerprint, to owner: Int) -> UInt32 {
         self.out[owner].desks.append((fingerprint, desk))
         self.strangers.append(RemoteShard(owner: owner, number: self.introduced[owner]))

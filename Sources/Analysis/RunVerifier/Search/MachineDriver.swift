@@ -3,7 +3,7 @@
 
 import RunCore
 
-/// The states of a search with the machine alone: what a step costs when nothing is looked up.
+/// Replays a search's states on the machine alone, to measure the cost of a step without caching.
 package struct MachineDriver: Sendable {
     private let explorer: Explorer
 
@@ -11,9 +11,9 @@ package struct MachineDriver: Sendable {
         self.explorer = verification.explored()
     }
 
-    /// Gives the machine every event of every state again, until it has taken at least so many.
+    /// Replays every event of every state until at least `steps` steps have been taken.
     ///
-    /// - Returns: how many it took, and how many different runs came of them.
+    /// - Returns: The number of steps, and the number of distinct resulting run states.
     package func drive(atLeast steps: Int) -> (steps: Int, runs: Int) {
         var taken = 0
         var runs: Set<StateFingerprint> = []

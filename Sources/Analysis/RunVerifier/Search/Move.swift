@@ -5,20 +5,22 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// One thing that can happen next, in a form that says which and needs no memory of its own.
+/// A compact description of one transition.
 enum Move: Hashable, Sendable {
     case fault(ClusterModel.Fault, node: Int)
     case progress(ClusterModel.Progress)
     case started
     case resumed
     case cancelled
-    /// The answer to a look; `variant` picks among what programs without physics can say.
+    /// The answer to a probe.
+    ///
+    /// `variant` selects among the answers of unmodelled programs.
     case answer(ask: Int, variant: Int, lie: FalseReport?)
     case began(ask: Int)
     case ended(ask: Int, Ending)
-    /// It is done, and has printed one of the texts that are tried.
+    /// The command succeeded and printed one of the candidate texts.
     case printed(ask: Int, text: Int)
-    /// It ends with a status that a condition names.
+    /// The command exited with a status that a condition mentions.
     case exited(ask: Int, status: Int)
     case granted(ask: Int)
     case denied(ask: Int)
@@ -33,7 +35,7 @@ enum Move: Hashable, Sendable {
         var guise: Int
     }
 
-    /// How a command comes out, and whether it took effect.
+    /// A command's outcome, and whether it took effect.
     enum Ending: UInt8, Hashable, Sendable {
         case done
         case failed
@@ -44,9 +46,9 @@ enum Move: Hashable, Sendable {
         case unreachable
         case stopped
         case neverSent
-        /// It took effect before it was asked after.
+        /// It took effect before the inquiry.
         case doneBefore
-        /// It is asked after, and nobody can tell.
+        /// The inquiry could not determine the outcome.
         case unheard
 
         var takesEffect: Bool {
@@ -56,7 +58,9 @@ enum Move: Hashable, Sendable {
             }
         }
 
-        /// What is heard of the act: of a request it is a status of HTTP.
+        /// Returns the report that the run receives.
+        ///
+        /// For a request, the status is an HTTP status.
         func report(on act: Action) -> CommandReport {
             switch self {
             case .done, .doneBefore: CommandReport(.exited(status: act.command.successStatus))
@@ -89,7 +93,9 @@ extension Action.Command {
         if case .request(let request) = self { request.expected.first?.lowerBound ?? 200 } else { 0 }
     }
 
-    /// A server that says no has not done it: what it answers with 5xx would be in doubt, and that is another ending.
+    /// A status that means definite failure.
+    ///
+    /// For a request, 5xx is avoided because it would be in doubt, which is a separate ending.
     var failureStatus: Int {
         guard case .request(let request) = self else {
             return 1

@@ -5,33 +5,37 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// A run with everything that it waits for: all of a state but the world and the luck.
+/// The run's part of a search state: its machine and its pending requests.
 ///
-/// Answers come by their place in ``asks``, so that the same answer can be given to two runs whose requests are numbered differently.
+/// Answers refer to requests by their index in ``asks``, so the same answer applies to two runs with different request
+/// ids.
 struct RunSearchState: Sendable {
-    /// What the run asked for and has not been answered.
+    /// A pending request of the run.
     enum Ask: Hashable, Sendable {
         indirect case look(RequestID, ProbeRequest)
         case observe(RequestID, [NodeName])
-        /// Decided, and not yet written down as begun.
+        /// An action that is decided but has no *began* record yet.
         indirect case act(Action)
         indirect case running(Action, isStopping: Bool)
-        /// It began in an earlier life of the engine.
+        /// An action that began before an engine crash.
         ///
-        /// What became of one that had ended in doubt before is settled in the world, though the run does not know it.
+        /// If it had ended in doubt, the model has already fixed whether it took effect, although the run does not
+        /// know.
         indirect case inquiry(Action, isStopping: Bool, hasHappened: Bool?)
         indirect case gate(Gate)
         indirect case notice(Notice)
     }
 
-    /// What comes to the run.
+    /// An input for the run.
     enum Event: Hashable, Sendable {
         case started
         case resumed
         case cancelled
         case answer(Int, [ProbeReport])
         case began(Int)
-        /// Whether it has happened by then is for the desk to remember: a report that is in doubt does not say.
+        /// A command ended.
+        ///
+        /// `hasHappened` is kept in the search state, because an in-doubt report does not contain it.
         case ended(Int, CommandReport, hasHappened: Bool)
         case granted(Int)
         case denied(Int)
@@ -46,13 +50,13 @@ struct RunSearchState: Sendable {
     private(set) var asks: [Ask] = []
     private(set) var memory: PropertyMonitor
     private(set) var now = Instant(milliseconds: 0)
-    /// What the last event brought about, for readers and properties.
+    /// The effects of the last event, for traces and properties.
     private var effects: [RunEffect] = []
     private(set) var findings: [Finding] = []
     private(set) var hasBegun = false
-    /// What became of acts that ended in doubt, as long as the run may ask after them again.
+    /// The true outcomes of the actions that ended in doubt, kept while the run may still query them.
     private var fates: [Fate] = []
-    /// What the machine's clocks are since the last event, once they have been read.
+    /// The machine's clocks, cached since the last event.
     private var readClocks: RunMachine.Clocks?
 
     private struct Fate: Sendable {
@@ -65,7 +69,7 @@ struct RunSearchState: Sendable {
         self.memory = PropertyMonitor()
     }
 
-    /// What the run noted at the last event.
+    /// The run's notes from the last event.
     var notes: [RunNote] {
         self.effects.compactMap { if case .note(let note) = $0 { note } else { nil } }
     }
@@ -89,12 +93,12 @@ struct RunSearchState: Sendable {
         return fingerprint
     }
 
-    /// What the run waits for by itself.
+    /// The run's pending timers and deadlines.
     var clocks: RunMachine.Clocks {
         self.readClocks ?? self.machine.clocks
     }
 
-    /// Makes it ready to be copied for many events: drops what only the one who gave it its last event wants to know, and reads the clocks.
+    /// Prepares the state to be copied for many events: drops the last event's output and caches the clocks.
     mutating func settle() {
         self.effects = []
         self.findings = []
@@ -103,7 +107,9 @@ struct RunSearchState: Sendable {
 
     // MARK: Events
 
-    /// - Throws: only when the verifier broke the contract of the machine.
+    /// Applies an event.
+    ///
+    /// - Throws: ``ReplayError`` only if the verifier violated the machine's contract.
     mutating func handle(_ event: Event, _ rules: PropertyRules) throws(ReplayError) {
         self.findings = []
         let ending: Action? = if case .ended(let index, _, _) = event { Self.act(self.asks[index]) } else { nil }
@@ -125,7 +131,7 @@ struct RunSearchState: Sendable {
             self.memory.end(act, report, isWaitedFor: isOpen && !isIgnored, rules)
         }
         if case .resumed = event {
-            // The machine asks again for everything that it still wants, and decides anew what was not sent.
+            // The machine reissues the requests that it still needs, and decides unsent actions again.
             self.withdrawActs(rules) { _ in true }
             self.asks = []
         }
@@ -150,14 +156,14 @@ struct RunSearchState: Sendable {
         self.fates.append(Fate(act: Self.act(ask), hasHappened: known ?? hasHappened))
     }
 
-    /// The event as the machine gets it, with what was asked taken off the desk.
+    /// Converts the event for the machine, and removes the request that it answers.
     private mutating func news(of event: Event) -> RunEvent {
         switch event {
         case .started: return .started(at: self.now)
         case .resumed: return .resumed(at: self.now)
         case .cancelled: return .cancelRequested(by: "somebody", because: "", at: self.now)
         case .answer(let index, let reports):
-            // What is seen is seen after what was done: never at the same instant.
+            // An observation always comes strictly after the preceding action.
             self.now = self.now + Milliseconds(1)
             return Self.answer(self.asks.remove(at: index), reports, at: self.now)
         case .began(let index):
@@ -209,7 +215,7 @@ struct RunSearchState: Sendable {
         }
     }
 
-    /// People take half of the time they are given: what was seen before they were asked is old by then.
+    /// Casts a vote after half of the gate's timeout, so that facts from before the gate are stale.
     private mutating func vote(at index: Int, _ decision: Vote.Decision) -> RunEvent {
         guard case .gate(let gate) = self.asks[index] else {
             preconditionFailure("people are asked at gates")
@@ -232,7 +238,7 @@ struct RunSearchState: Sendable {
 
     // MARK: Effects
 
-    /// Acts that were decided, and not yet written down as begun.
+    /// Withdraws the matching actions that have no *began* record yet.
     private mutating func withdrawActs(_ rules: PropertyRules, where isMeant: (Action) -> Bool) {
         for case .act(let act) in self.asks where isMeant(act) {
             self.memory.withdraw(act, rules)

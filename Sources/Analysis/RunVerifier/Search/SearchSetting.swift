@@ -5,9 +5,9 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// Everything that a search looks up and never changes: one reference, so that handing it on costs nothing.
+/// The immutable data of a search, behind one reference so that passing it is cheap.
 final class SearchSetting: Sendable {
-    /// Of a property of `at_most`: the nodes it is about.
+    /// The nodes that an `at_most` property covers.
     struct Limited: Sendable {
         var property: Property
         var most: Int
@@ -25,19 +25,19 @@ final class SearchSetting: Sendable {
     let view: PlanRelevance
     let limited: [Limited]
     let lateness: DeadlinePolicy
-    /// By the name of a selection: its nodes, a bit each.
+    /// The node bit mask of each selection, by name.
     private let selections: [String: UInt16]
-    /// States that ask how partitions are replicated, or may wipe a replica.
+    /// The states that probe partition replication or may wipe a replica.
     private let asksReplication: Set<StateID>
-    /// Those, and states that ask a broker anything.
+    /// Those states, and all states that probe a broker.
     private let asksMetadata: Set<StateID>
     /// Brokers and quorum nodes, a bit each: Kafka's metadata depends on the order in which they change.
     let kafkaNodes: UInt16
     /// States that start, stop or wipe members.
     private let touchesMembers: Set<StateID>
-    /// Whether a property is judged on the world rather than on what the run knows.
+    /// Whether any property is checked on the true cluster state instead of the run's knowledge.
     let judgesTruth: Bool
-    /// The most luck that may be spent, packed.
+    /// The packed fault budget.
     let limits: UInt16
 
     init(_ binding: RunBinding, _ assumptions: Assumptions, lateness: DeadlinePolicy) {
@@ -95,12 +95,14 @@ final class SearchSetting: Sendable {
         return Set(binding.plan.states.filter { places.contains($0.state.place) }.map(\.id))
     }
 
-    /// What tells of a member's data, or of who leads.
+    /// The fields that reveal a member's data or the leader.
     private static let dataFields = ClusterModel.leaderFields.union([
         "data", "epoch", "zxid", "node_count", "cluster_id", "mode",
     ])
 
-    /// The nodes whose changes can make a difference to an act on one: which replica stays in an ISR depends on the order in which they go.
+    /// Returns the nodes whose changes can affect an action.
+    ///
+    /// The replica that stays in an ISR depends on the order of failures.
     func neighbours(of act: Action) -> UInt16 {
         let target = act.target.flatMap(self.rules.index).map { [$0] } ?? []
         let nodes = self.rules.neighbours(of: target, asksCluster: false)
@@ -116,7 +118,9 @@ final class SearchSetting: Sendable {
         desk.fingerprint(self.view, self.properties)
     }
 
-    /// What of the world can still make a difference from this place of the plan on; nothing stands for a run that is over.
+    /// Returns the relevant part of the cluster state from this position in the plan.
+    ///
+    /// `nil` stands for an ended run.
     func keeping(_ live: PlanRelevance.Live?) -> RelevanceMask {
         let all = self.rules.mask(self.rules.kinds.indices)
         guard self.assumptions.isReduced, !self.judgesTruth else {
@@ -154,7 +158,7 @@ final class SearchSetting: Sendable {
         return keeping
     }
 
-    /// What is wrong with the step from one world to another, whatever the run knows.
+    /// Returns the violations in a transition between two cluster states, regardless of the run's knowledge.
     func findings(_ before: AbstractCluster, _ after: AbstractCluster) -> [Finding] {
         guard before != after else {
             return []

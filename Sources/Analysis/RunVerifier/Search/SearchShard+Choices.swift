@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// Everything that can happen in a state, in the order in which the search numbers it.
+/// Enumerates a state's transitions, in the search's order.
 extension SearchShard {
     mutating func fill(from state: SearchState, _ price: UInt16) {
         self.choices.removeAll(keepingCapacity: true)
@@ -75,7 +75,7 @@ extension SearchShard {
         }
     }
 
-    /// What happens in the world is tried where somebody would see it; in between nobody can tell when it happened.
+    /// Adds cluster changes only where the run can observe them, because their timing in between is indistinguishable.
     private mutating func addChanges(
         _ range: Range<Int>,
         seenBy readNodes: UInt16,
@@ -88,7 +88,7 @@ extension SearchShard {
             guard change.seenBy & readNodes != 0 else {
                 continue
             }
-            // What changes nothing that can still matter has not happened.
+            // Skip a change that affects nothing relevant.
             guard change.findings >= 0 || self.worlds.settled(change.world, place.keeping) != state.world else {
                 continue
             }

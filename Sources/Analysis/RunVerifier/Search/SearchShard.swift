@@ -5,14 +5,14 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// The search's share of the states: those whose runs fall to it by their fingerprint.
+/// One shard of the search, which owns the states whose run fingerprints map to it.
 ///
-/// A state is two numbers. Behind one is a desk, the machine with all that it waits for; behind the other a world. What can happen to a
-/// desk is drafted once (``EnabledTransitions``), what can happen to a world is worked out once (``ClusterStateTable``), and what the machine makes of an
-/// event is asked of it once for each desk and event (`edges`, `answers`). From then on a step of the search looks numbers up. A step that
-/// leads to another part's run becomes a letter to it, and between two steps of the search letters are exchanged (``FrontierBatch``).
+/// A state is a pair of numbers: a run state (the machine and its pending requests) and a cluster state. The
+/// transitions of each run state (``EnabledTransitions``) and each cluster state (``ClusterStateTable``) are computed
+/// once, as is the machine's response to each event (`edges`, `answers`). After that, a search step is a table lookup.
+/// A transition into another shard is sent to it in a batch (``FrontierBatch``) between two layers.
 struct SearchShard: Sendable {
-    /// One thing that can happen in a state, without references.
+    /// One possible transition of a state, stored without references.
     struct Choice: Sendable {
         enum Step: Sendable {
             case stay
@@ -26,22 +26,22 @@ struct SearchShard: Sendable {
         }
 
         var move: Move
-        /// The luck that is spent after it.
+        /// The fault budget used after the transition.
         var price: UInt16
         var world: UInt32
         var findings: Int32
         var step: Step
     }
 
-    /// What is known of a desk.
+    /// The cached data of a run state.
     struct Place: Sendable {
         var drafts: Range<Int>
         var looks: Int
         var edges: Int
         var readNodes: UInt16
-        /// Whether a later step can tell in which order brokers and quorum nodes changed.
+        /// Whether a later step can observe the order in which brokers and quorum nodes changed.
         var ordersKafka: Bool
-        /// What of the world can still matter to it.
+        /// The number of its relevance mask.
         var keeping: Int
         var isOver: Bool
     }
@@ -54,7 +54,7 @@ struct SearchShard: Sendable {
 
     let setting: SearchSetting
     var maker: EventMaker
-    /// Which of the parts it is, of how many.
+    /// This shard's index, out of `partCount`.
     let number: Int
     let partCount: Int
     private(set) var desks: [RunSearchState] = []
@@ -62,12 +62,12 @@ struct SearchShard: Sendable {
     private(set) var places: ContiguousArray<Place> = []
     private(set) var drafts: ContiguousArray<EnabledTransitions.Draft> = []
     private(set) var looks: ContiguousArray<EnabledTransitions.Look> = []
-    /// Where a move leads: a desk's number with ``marked`` and ``foreign``.
+    /// The target of each move: a run state number, with the ``marked`` and ``foreign`` flags.
     private var edges: ContiguousArray<UInt32> = []
     private var answers = AnswerTable()
-    /// By question and by what can be seen of the world: the number of what the run can make of it.
+    /// The number of each answer's digest, by probe and visible cluster state.
     private var shown = AnswerTable()
-    /// The numbers of what runs can make of answers, and those of questions.
+    /// The numbering of answer digests and of probes.
     private var digests: [StateFingerprint: UInt32] = [:]
     private var questions: [EnabledTransitions.Question: UInt32] = [:]
     private var findingsOfEdges: [Int: [Finding]] = [:]
@@ -83,21 +83,21 @@ struct SearchShard: Sendable {
     private(set) var transitions = 0
     private(set) var violations: [Property: Explorer.Violation] = [:]
     private(set) var reached: Set<StepName> = []
-    /// Steps of which an act was decided, and those around them.
+    /// The steps that decided an action, and their enclosing steps.
     private(set) var acting: Set<StepName> = []
     private(set) var decisions = Decisions()
     private(set) var outcomes: Set<RunOutcome> = []
     private(set) var ending = Explorer.Ending.complete
     private(set) var machineSteps = 0
-    /// How many states were expanded, by all the bad luck that they take.
+    /// The number of expanded states by total injected faults.
     ///
-    /// Others were come to with less before their turn.
+    /// States that were reached more cheaply before their turn are not counted.
     private(set) var statesByLuck: [Int] = []
 
     private static let unknown = AnswerTable.unknown
-    /// Something is wrong with the move.
+    /// The flag for a move that violates a property.
     private static let marked: UInt32 = 1 << 31
-    /// The number is that of a desk of another part, in the order in which they were met here.
+    /// The flag for a run state of another shard, numbered in the order in which this shard found it.
     private static let foreign: UInt32 = 1 << 30
 
     init(_ setting: SearchSetting, number: Int, of partCount: Int) {
@@ -119,20 +119,21 @@ struct SearchShard: Sendable {
         for world in worlds {
             let place = self.store.count * self.partCount + self.number
             let state = self.state(first, self.worlds.number(of: world))
-            // What is not well when it begins counts as a step: of two ways, the one that needs less of it is shown.
+            // Each initial failure counts as a step, so that the counterexample with the healthiest initial state is
+            // shown.
             self.add(state, price: 0, parent: place, choice: 0, depth: self.setting.rules.unwell(in: world))
         }
     }
 
-    /// So many states are expanded between two looks at the memory.
+    /// The number of states to expand between two memory checks.
     private static let patience = 4_096
 
-    /// Expands all of its states that take so much luck and so many steps.
+    /// Expands all of this shard's states in one layer.
     mutating func expand(_ layer: SearchQueue.Layer, while mayGoOn: () -> Bool) {
         guard self.queue.next == layer else {
             return
         }
-        // All parts together are held against the limit after each layer; one alone must not go beyond it in a single one.
+        // The total is checked after each layer, so one shard must not exceed the limit within a single layer.
         let limit = min(self.setting.assumptions.stateLimit, StateStore<SearchState>.stateLimit / self.partCount)
         for (position, index) in self.queue.takeNext().enumerated() {
             guard self.store.count < limit else {
@@ -153,7 +154,7 @@ struct SearchShard: Sendable {
         if price != 0, self.setting.assumptions.isReduced,
             self.store.contains(state, where: { $0 != price && FaultBudget.isCovered($0, price) })
         {
-            // It was come to with less luck since: what follows from that is all that follows from this.
+            // The state has since been reached with fewer faults, which covers all of its successors.
             return
         }
         while self.statesByLuck.count <= layer.luck {
@@ -187,7 +188,7 @@ struct SearchShard: Sendable {
         }
     }
 
-    /// A desk in what of the world can still matter to it.
+    /// Pairs a run state with the relevant part of a cluster state.
     private mutating func state(_ desk: UInt32, _ world: UInt32) -> SearchState {
         let keeping = self.places[Int(desk)].keeping
         return SearchState(desk: desk, world: self.worlds.settled(world, keeping))
@@ -203,7 +204,7 @@ struct SearchShard: Sendable {
         }
     }
 
-    /// Takes in what another part has found for this one.
+    /// Adds the states that another shard has found for this one.
     mutating func receive(_ mail: FrontierBatch, from other: Int, depth: Int) {
         for (fingerprint, desk) in mail.desks {
             let number = self.numbers[fingerprint] ?? self.take(desk, fingerprint)
@@ -249,7 +250,7 @@ struct SearchShard: Sendable {
 
     // MARK: Steps
 
-    /// - Returns: the desk that it leads to, with ``foreign`` when it is another part's.
+    /// Takes a transition, and returns the resulting run state, with ``foreign`` set if another shard owns it.
     private mutating func follow(
         _ choice: Choice,
         from state: SearchState,
@@ -298,7 +299,7 @@ struct SearchShard: Sendable {
         }
     }
 
-    /// All that tells one answer from another: the desk, which of its questions is answered, and what the run can make of the reports.
+    /// Returns the cache key of an answer: the run state, the request, and the digest of the reports.
     private mutating func key(
         of move: Move,
         at state: SearchState,
@@ -311,7 +312,7 @@ struct SearchShard: Sendable {
         let view = self.view(of: self.worlds[state.world], variant, self.looks[look], lie)
         var shown = self.shown.step(for: view)
         if shown == Self.unknown {
-            // Many worlds look the same to a run. That is worked out once for each question and view, whichever desk asks.
+            // Many cluster states look the same to a run, so compute the digest once per probe and view.
             let digest = self.setting.assumptions.isReduced ? self.digest(of: move, at: state) : view
             shown = self.digests[digest] ?? UInt32(self.digests.count)
             self.digests[digest] = shown
@@ -323,7 +324,7 @@ struct SearchShard: Sendable {
         return key
     }
 
-    /// What of the world is in the answer to a question.
+    /// Returns the part of the cluster state that a probe's answer reveals.
     private func view(
         of world: AbstractCluster,
         _ variant: Int,
@@ -347,7 +348,7 @@ struct SearchShard: Sendable {
         return view
     }
 
-    /// What the run can make of the answer.
+    /// Returns the digest of the answer's live parts.
     private mutating func digest(of move: Move, at state: SearchState) -> StateFingerprint {
         let desk = self.desks[Int(state.desk)]
         guard case .answer(_, let reports) = self.maker.event(for: move, at: desk, self.worlds[state.world]) else {
@@ -356,7 +357,7 @@ struct SearchShard: Sendable {
         return self.setting.view.digest(of: reports, from: desk.machine.ahead(self.setting.view))
     }
 
-    /// Asks the machine what comes of the move.
+    /// Runs the machine to compute the move's result.
     private mutating func walk(
         _ move: Move,
         from state: SearchState,

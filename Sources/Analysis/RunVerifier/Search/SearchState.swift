@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// One state of the search, in eight bytes: which desk, which world.
+/// One search state in eight bytes: a run state number and a cluster state number.
 struct SearchState: StateKey {
     let desk: UInt32
     let world: UInt32
@@ -23,9 +23,9 @@ struct SearchState: StateKey {
     }
 }
 
-/// States to be expanded: by bad luck, then by length.
+/// The states to expand, ordered by faults and then by depth.
 struct SearchQueue: Sendable {
-    /// All states that take so much luck and so many steps.
+    /// All states with the same number of faults and steps.
     struct Layer: Comparable, Hashable, Sendable {
         var luck: Int
         var depth: Int
@@ -36,7 +36,7 @@ struct SearchQueue: Sendable {
     }
 
     private var layers: [[ContiguousArray<UInt32>]] = []
-    /// The first layer that has any.
+    /// The first non-empty layer.
     private(set) var next: Layer?
 
     mutating func add(_ index: Int, _ layer: Layer) {

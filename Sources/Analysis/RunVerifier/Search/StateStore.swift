@@ -1,15 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What tells two states of a search apart: a few words without references.
+/// A compact key, without references, that identifies a search state.
 public protocol StateKey: Hashable, BitwiseCopyable, Sendable {
-    /// Spread over all 64 bits.
+    /// A hash that uses all 64 bits.
     var spread: UInt64 { get }
-    /// Any key, for places that hold none.
+    /// An arbitrary key for empty slots.
     static var blank: Self { get }
 }
 
-/// Spreads a word over all its bits.
+/// Mixes a word so that each input bit affects all output bits.
 @inlinable public func spreadBits(_ word: UInt64) -> UInt64 {
     var word = word
     word = (word ^ (word >> 32)) &* 0xd6e8_feb8_6659_fd93
@@ -17,17 +17,20 @@ public protocol StateKey: Hashable, BitwiseCopyable, Sendable {
     return word ^ (word >> 32)
 }
 
-/// The states that a search has seen, each with the way back to its beginning.
+/// The visited states of a search, each with a link to its parent.
 ///
-/// Open addressing with linear probing, at most two thirds full. The keys lie in the table itself, so that most questions cost one look at
-/// memory, which is what a search spends its time on; in the order in which they came they lie once more, with their origins. A state is a
-/// key and the price at which it was reached; a key may be there several times at prices that cannot be compared.
+/// It uses open addressing with linear probing, and is at most two thirds full. Keys are stored inline, so most lookups
+/// cost one memory access, which dominates search time. They are stored again in insertion order, with their parents. A
+/// state is a key and the price at which it was reached, and a key can appear several times with incomparable prices.
 ///
-/// Public, because the compiler specialises nothing that is `package` in another module: the benchmark would measure a store four times as slow.
+/// It is public because the compiler does not specialize `package` generics across modules, which would make the
+/// benchmark four times slower.
 public struct StateStore<Key: StateKey>: Sendable {
     @usableFromInline struct Entry: BitwiseCopyable, Sendable {
         @usableFromInline let key: Key
-        /// The state it was reached from; itself for a beginning.
+        /// The parent state.
+        ///
+        /// An initial state is its own parent.
         @usableFromInline let parent: UInt32
         @usableFromInline let price: UInt16
         /// Which of the parent's choices led here.
@@ -62,9 +65,9 @@ public struct StateStore<Key: StateKey>: Sendable {
     @usableFromInline var mask: Int
     @usableFromInline var warmth: UInt16 = 0
 
-    /// More choices than this cannot be told apart.
+    /// The maximum number of choices of one state.
     package static var choiceLimit: Int { Int(UInt16.max) }
-    /// More states than this cannot be numbered.
+    /// The maximum number of states.
     package static var stateLimit: Int { Int(UInt32.max) - 1 }
 
     @inlinable public init() {
@@ -88,7 +91,7 @@ public struct StateStore<Key: StateKey>: Sendable {
         (Int(self.entries[index].parent), Int(self.entries[index].choice))
     }
 
-    /// Bytes that the store takes for a state, the free part of its table included.
+    /// The memory per state in bytes, including the table's free slots.
     package var bytesPerState: Int {
         guard !self.entries.isEmpty else {
             return 0
@@ -97,7 +100,7 @@ public struct StateStore<Key: StateKey>: Sendable {
         return bytes / self.entries.count
     }
 
-    /// Whether the state is there at a price that fits.
+    /// Whether the key is present at a price that `fits` accepts.
     @inlinable public func contains(_ key: Key, where fits: (_ price: UInt16) -> Bool) -> Bool {
         var slot = Int(truncatingIfNeeded: key.spread) & self.mask
         while self.table[slot].isTaken {
@@ -109,16 +112,16 @@ public struct StateStore<Key: StateKey>: Sendable {
         return false
     }
 
-    /// Fetches the place of a key, so that it is near when the key is added soon.
+    /// Prefetches a key's slot before it is added.
     ///
-    /// Fetches do not depend on each other and overlap; additions do not.
+    /// Prefetches are independent and overlap, whereas insertions do not.
     @inlinable public mutating func warm(_ key: Key) {
         self.warmth ^= self.table[Int(truncatingIfNeeded: key.spread) & self.mask].price
     }
 
-    /// Adds a state unless the same one is there at a price that is as good.
+    /// Adds a state unless it is already present at an equal or better price.
     ///
-    /// - Returns: its index, or nothing when it is covered.
+    /// - Returns: Its index, or `nil` if it is covered.
     @inlinable public mutating func add(
         _ key: Key,
         price: UInt16,

@@ -6,23 +6,23 @@ package import RunSimulator
 import RunVocabulary
 package import RunbookSource
 
-/// How one case came out.
+/// The result of one test case.
 package struct CaseReport: Hashable, Sendable {
     /// An expectation that did not hold.
     package struct Failure: Hashable, Sendable {
         package var message: String
-        /// Where the expectation stands.
+        /// The position of the expectation.
         package var span: SourceSpan
     }
 
     package var name: Spanned<String>
-    /// The one that the case failed with, or the first.
+    /// The random seed with which the case failed, or the first one.
     package var seed: UInt64
     package var result: SimulationResult
     package var failures: [Failure]
-    /// What was expected beside what happened.
+    /// The expected and actual events, side by side.
     package var comparison: [ComparisonRow]
-    /// With all seeds that were tried.
+    /// The transitions covered by all simulations of the case.
     package var walked: Set<Transition>
 
     package var isPassed: Bool {
@@ -31,9 +31,9 @@ package struct CaseReport: Hashable, Sendable {
 }
 
 extension TestCase {
-    /// Rehearses the case with its seeds, up to the first that it fails with.
+    /// Simulates the case with each of its random seeds, stopping at the first failure.
     ///
-    /// - Returns: no report when the case cannot be rehearsed at all; the diagnostics say why, and may be there besides a report.
+    /// - Returns: The report and any diagnostics. There is no report if the case cannot be simulated.
     package func run(_ plan: Plan) -> (report: CaseReport?, diagnostics: [Diagnostic]) {
         var first: CaseReport?
         var walked: Set<Transition> = []
@@ -73,17 +73,17 @@ extension TestCase {
 }
 
 extension Diagnostic {
-    /// What is wrong with a rehearsal by itself, and in a case is what the case may be about.
+    /// Whether this simulation problem may be the subject of a test case, so that the case's expectations decide.
     var isForCaseToJudge: Bool {
         switch self.code.number {
-        // It does not end, its trigger does not fire, a selection has no node.
+        // The run does not end, its trigger does not fire, or a selection is empty.
         case 610, 612, 616: true
         default: false
         }
     }
 }
 
-/// Holds a rehearsal against what was expected of it.
+/// Checks a simulation against a case's expectations.
 struct ExpectationChecker {
     private(set) var failures: [CaseReport.Failure] = []
     private(set) var rows: [ComparisonRow] = []
@@ -124,7 +124,7 @@ struct ExpectationChecker {
                 at: wanted.span
             )
         } else if let wanted = self.expectation.ending {
-            // Under a watch there can be several runs, and the last one speaks for itself alone.
+            // A simulated daemon can start several runs, and each must have the expected ending.
             let words = self.result.runs.map { $0.ending?.word ?? ending }
             if let index = words.firstIndex(where: { $0 != wanted.value }) {
                 let which = "run \(index + 1) of \(words.count)"
@@ -141,7 +141,7 @@ struct ExpectationChecker {
                 at: wanted.span
             )
         }
-        // A run that hangs is no run that took the right path.
+        // A run that never ends fails the case, even if its path was right.
         if self.expectation.ending == nil, ending == .unfinished || ending == .notStarted {
             self.fail("the run did not finish: \(self.result.verdict)", at: self.span)
         }
@@ -191,7 +191,7 @@ struct ExpectationChecker {
         guard !alignment.isExact else {
             return
         }
-        // One sentence for each list: the first thing that went another way explains the rest.
+        // Report one failure per list, because the first difference explains the rest.
         let missing = alignment.missing.first
         let surprise = alignment.marks.firstIndex(of: .unexpected)
         if let missing, surprise.map({ missing.before <= $0 }) ?? true {
@@ -228,7 +228,9 @@ extension SimulationResult {
         self.ending.word
     }
 
-    /// On one line; what an unfinished run waits for is its reason.
+    /// The reason on one line.
+    ///
+    /// For an unfinished run, it is what the run waits for.
     package var endingReason: String {
         switch self.ending {
         case .ended(_, let reason), .notStarted(let reason): reason.onOneLine
@@ -255,7 +257,7 @@ extension SimulationResult.Ending {
 }
 
 extension Instant {
-    /// Since the scenario began.
+    /// The time since the start of the scenario.
     var sinceBeginning: String {
         self.elapsed(since: Instant(milliseconds: 0)).description
     }

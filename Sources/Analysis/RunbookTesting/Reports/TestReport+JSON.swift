@@ -6,7 +6,7 @@ import RunSimulator
 package import RunVocabulary
 import RunbookSource
 
-/// The report for programs.
+/// The JSON report.
 extension TestReport {
     package var json: JSON {
         .object([

@@ -5,9 +5,11 @@ import RunSimulator
 import RunVocabulary
 import RunbookSource
 
-/// The report as continuous integration servers read it.
+/// The JUnit report for continuous integration servers.
 extension TestReport {
-    /// Times are those of the rehearsals, in virtual seconds, so that the same tests give the same bytes.
+    /// The JUnit XML.
+    ///
+    /// Its times are simulated seconds, so the same tests give identical output.
     package var junit: String {
         var lines = [
             #"<?xml version="1.0" encoding="UTF-8"?>"#,
@@ -65,7 +67,9 @@ extension CaseReport {
 }
 
 extension String {
-    /// For an attribute or text of XML; characters that XML does not have become the one that stands for them.
+    /// The text escaped for XML.
+    ///
+    /// Characters that XML forbids become the replacement character.
     fileprivate var escaped: String {
         var escaped = ""
         for scalar in self.unicodeScalars {

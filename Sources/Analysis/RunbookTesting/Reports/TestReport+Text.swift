@@ -6,9 +6,11 @@ import RunSimulator
 import RunVocabulary
 import RunbookSource
 
-/// The report for people.
+/// The text report.
 extension TestReport {
-    /// Cases that failed are shown with what happened; when it is verbose, those that passed, too.
+    /// Formats the report.
+    ///
+    /// Failed cases are shown with their events, as are passed ones if `isVerbose` is set.
     package func text(isVerbose: Bool = false) -> String {
         var lines: [String] = []
         for file in self.files {
@@ -20,7 +22,7 @@ extension TestReport {
                 lines.append("  no case was run")
             }
             if !file.mistakes.isEmpty {
-                // What they are is told where mistakes are told.
+                // The errors themselves are printed with the other diagnostics.
                 lines.append("  – not run: \(file.mistakes.count.counted("error"))")
             }
         }
@@ -80,13 +82,15 @@ extension CaseReport {
 }
 
 extension [ComparisonRow] {
-    /// No line of a message needs more to be recognised.
+    /// The maximum width of a message line.
     private static let widest = 100
     private static let widestExpectation = 44
-    /// A run that goes in circles is seen from its beginning.
+    /// The maximum number of rows.
+    ///
+    /// The start of a looping run is enough.
     private static let longest = 300
 
-    /// Two columns; what differs is marked.
+    /// A two-column table with the differences marked.
     var table: [String] {
         let shown = self.prefix(Self.longest)
         let moments = shown.map { $0.at.map { "T+\($0.sinceBeginning)" } ?? "" }

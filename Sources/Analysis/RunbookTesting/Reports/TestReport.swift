@@ -4,14 +4,14 @@
 package import RunPlan
 package import RunbookSource
 
-/// What came of several files of tests.
+/// The results of several test files.
 package struct TestReport: Hashable, Sendable {
-    /// The cases of one file, in its order.
+    /// The results of one file's cases, in file order.
     package struct FileReport: Hashable, Sendable {
         package var path: String
         package var runbook: String
         package var cases: [CaseReport]
-        /// Why the file could not be tested, or not wholly; empty is fine.
+        /// The errors that kept the file from being fully tested.
         package var mistakes: [Diagnostic] = []
 
         package init(path: String, runbook: String, cases: [CaseReport], mistakes: [Diagnostic] = []) {
@@ -23,7 +23,9 @@ package struct TestReport: Hashable, Sendable {
     }
 
     package var files: [FileReport] = []
-    /// Of each runbook, in the order in which they were first tested; empty when only some of the cases were run.
+    /// The coverage of each runbook, in order of first test.
+    ///
+    /// Empty if only some of the cases were run.
     package var coverage: [Coverage] = []
 
     package init() {}
@@ -40,14 +42,14 @@ package struct TestReport: Hashable, Sendable {
         self.coverage.reduce(0) { $0 + $1.neverWalked.count }
     }
 
-    /// What the coverage has to say about the files themselves.
+    /// The diagnostics for exemptions that a case contradicts.
     package var refuted: [Diagnostic] {
         self.coverage.flatMap(\.refuted)
     }
 
-    /// Runs the cases of a file whose names begin with, or contain, what is asked for.
+    /// Runs the cases of a file whose names match the filter.
     ///
-    /// - Returns: what is wrong with the file beyond its shape.
+    /// - Returns: The file's errors, other than structural ones.
     package mutating func run(
         _ file: TestFile,
         at path: String,

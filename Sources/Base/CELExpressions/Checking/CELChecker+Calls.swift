@@ -35,7 +35,9 @@ extension CELChecker {
             ? self.reportCount(call, overloads) : self.reportTypes(call, receiver, arguments, fitting)
     }
 
-    /// `math` in `math.greates(1)` is no variable; saying so would hide the real mistake.
+    /// Returns the type of a call's receiver.
+    ///
+    /// In `math.greates(1)`, reporting `math` as an unknown variable would hide the real mistake.
     private mutating func typeOfReceiver(_ receiver: CELNode, of call: CELCall) -> CELType {
         if case .global(let name) = receiver.kind, self.environment.variables[name] == nil {
             let prefix = name + "."
@@ -118,7 +120,7 @@ extension CELChecker {
             seen.append(overload.description)
         }
         let help = "available: \(seen.prefix(4).joined(separator: ", "))\(seen.count > 4 ? ", …" : "")"
-        // If the receiver alone rules everything out, the arguments are not to blame.
+        // If no overload accepts the receiver, report the receiver and not the arguments.
         if let receiver, overloads.allSatisfy({ !$0.takes(receiver: receiver) }) {
             return self.report(
                 .wrongArguments,
@@ -139,7 +141,7 @@ extension CELChecker {
 }
 
 extension CELFunctionDeclaration {
-    /// Counted with the receiver.
+    /// Whether the function accepts `count` arguments, including the receiver.
     func takes(count: Int) -> Bool {
         self.isVariadic ? count >= self.parameters.count : count == self.parameters.count
     }
@@ -161,7 +163,7 @@ extension CELFunctionDeclaration {
         return bindings.substitute(in: self.result)
     }
 
-    /// What the type parameters of one call stand for.
+    /// The types bound to the type parameters of one call.
     private struct Bindings {
         private var types: [String: CELType] = [:]
 
@@ -175,7 +177,7 @@ extension CELFunctionDeclaration {
                 return self.bind(parameter, to: type)
             case (.map(let keyParameter, let valueParameter), .map(let key, let value)):
                 return self.bind(keyParameter, to: key) && self.bind(valueParameter, to: value)
-            // What is in something open is as open.
+            // The elements of an open type are also open.
             case (.list(let parameter), _) where type.isOpen, (.optional(let parameter), _) where type.isOpen:
                 return self.bind(parameter, to: type)
             case (.map(let keyParameter, let valueParameter), _) where type.isOpen:
@@ -204,14 +206,14 @@ extension CELFunctionDeclaration {
                 self.types[name] = joined
                 return true
             }
-            // Numbers of different kinds may be mixed in one call, and then the result is one of them.
+            // A call may mix numeric types. The result then has one of those types.
             self.types[name] = .dyn
             return name.first == "N"
         }
 
         func substitute(in type: CELType) -> CELType {
             switch type {
-            // Nothing says what `optional.none()` would hold.
+            // The content type of `optional.none()` cannot be inferred.
             case .parameter(let name): self.types[name] ?? .unresolved
             case .list(let element): .list(self.substitute(in: element))
             case .map(let key, let value): .map(self.substitute(in: key), self.substitute(in: value))

@@ -45,7 +45,7 @@ extension CELChecker {
         }
     }
 
-    /// What the variables of a macro stand for.
+    /// Returns the types of a macro's variables.
     private mutating func parts(of target: CELType, for macro: CELMacro) -> (first: CELType, second: CELType) {
         let isOfOptional = macro.name == .optMap || macro.name == .optFlatMap
         switch target {
@@ -103,7 +103,7 @@ extension CELChecker {
         type == .error ? type : .optional(type)
     }
 
-    /// The type inside of the optional that `?` needs.
+    /// Returns the content type of the optional that `?` requires.
     mutating func typeOfContent(_ operand: CELNode) -> CELType {
         let type = self.type(of: operand)
         switch type {
@@ -121,7 +121,7 @@ extension CELChecker {
 
     // MARK: Patterns
 
-    /// A regular expression that is a constant is read now, and its mistakes have a place.
+    /// Parses a constant regular expression at check time, so that its errors have a position.
     mutating func checkPattern(_ node: CELNode) {
         guard case .literal(.string(let text)) = node.kind else {
             return
@@ -133,7 +133,7 @@ extension CELChecker {
         }
     }
 
-    /// A constant that is read as a duration or a moment is read now.
+    /// Parses a constant duration or timestamp at check time.
     mutating func checkConstant(_ node: CELNode, of function: String) {
         guard case .literal(.string(let text)) = node.kind else {
             return
@@ -149,7 +149,7 @@ extension CELChecker {
         }
     }
 
-    /// A zone that is a constant is looked at now, unless the host knows zones by name.
+    /// Validates a constant time zone at check time, unless the host supports named zones.
     mutating func checkZone(_ node: CELNode) {
         guard !self.environment.hasNamedZones, case .literal(.string(let name)) = node.kind,
             zoneOffset(named: name) == nil
@@ -164,7 +164,7 @@ extension CELChecker {
         )
     }
 
-    /// Where a part of a literal is written; the whole literal when escapes are in the way.
+    /// Returns the source range of part of a literal, or of the whole literal if escapes prevent an exact mapping.
     private func place(of part: Range<Int>, in content: String, writtenAt range: Range<Int>) -> Range<Int> {
         let written = Array(self.snippetBytes(range))
         let wanted = Array(content.utf8)
@@ -174,7 +174,7 @@ extension CELChecker {
         let isTripled =
             written.count >= quote + 6 && written[quote + 1] == written[quote] && written[quote + 2] == written[quote]
         let start = quote + (isTripled ? 3 : 1)
-        // Every byte of the content with the place where it is written; a backslash is two characters for one.
+        // Map each content byte to its source position. A backslash escape takes two source characters.
         var places: [Int] = []
         var position = start
         let isRaw = written[..<quote].contains { $0 == UInt8(ascii: "r") || $0 == UInt8(ascii: "R") }

@@ -108,7 +108,9 @@ extension CELChecker {
         }
     }
 
-    /// `!a in b` asks whether `!a` is in `b`; who wrote it for what is no condition meant the whole.
+    /// Returns the type of a negation.
+    ///
+    /// `!a in b` parses as `(!a) in b`; if `a` is not a Boolean, the author meant `!(a in b)`.
     private mutating func type(
         ofNegated operand: CELNode,
         _ symbol: CELOperator,
@@ -209,12 +211,12 @@ extension CELChecker {
             if left == .error || right == .error {
                 return .error
             }
-            // A number meets only its own kind; a duration may meet a timestamp.
+            // A number combines only with its own type. A duration may combine with a timestamp.
             return left.isOpen ? self.partner(of: right, symbol) : self.partner(of: left, symbol)
         }
     }
 
-    /// The result when the other operand may be anything.
+    /// Returns the result type when the other operand may have any type.
     private static func partner(of type: CELType, _ symbol: CELOperator) -> CELType? {
         switch type {
         case .int, .uint: type

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds the type of every node, and what cannot work.
+/// Infers the type of every node and reports type errors.
 ///
-/// The checker is gradual: where a type is `dyn` it trusts. Where it has reported something the type is
-/// `error`, which fits everywhere, so one mistake gives one problem.
+/// Typing is gradual: `dyn` is accepted everywhere. A node with a reported problem gets the type `error`, which is
+/// compatible with every type, so one mistake produces one problem.
 struct CELChecker {
     let environment: CELEnvironment
-    /// Whether looking for `a.b` as one name can succeed at all.
+    /// Whether any variable has a dotted name such as `a.b`.
     private let hasQualifiedNames: Bool
     private let text: String
     var problems: [CELProblem] = []
@@ -42,7 +42,7 @@ struct CELChecker {
         return (type.resolved, sorted.prefix(CELLimits.problems).map(\.element))
     }
 
-    /// How the needed type is had from another one.
+    /// Returns help text on converting `type` to the expected type.
     private func help(toMake expected: CELType, of type: CELType, _ root: CELNode) -> String {
         let text = self.snippet(root.range)
         if let field = Self.field(of: type, that: expected) {
@@ -59,7 +59,7 @@ struct CELChecker {
         }
     }
 
-    /// One thing where a list is needed is a list of one, and a list in brackets is one too many.
+    /// Returns help text for a single value where a list is expected, or for a list with extra brackets.
     private func helpForList(of type: CELType, _ expected: CELType, _ root: CELNode) -> String? {
         if case .list(let elements) = root.kind, elements.count == 1, case .list(let element) = type,
             element.fits(expected)
@@ -72,7 +72,7 @@ struct CELChecker {
         if type.fits(element) {
             return "write [\(self.snippet(root.range))] to make a list of one element"
         }
-        // A result is not the node that it is about, and has it.
+        // A result is not a node, but has a field that holds its node.
         if let field = Self.field(of: type, that: element) {
             return "write [\(self.snippet(root.range)).\(field)]"
         }
@@ -94,7 +94,7 @@ struct CELChecker {
         return fields.count == 1 ? fields[0].name : nil
     }
 
-    /// Reports and returns the type that keeps everything around it quiet.
+    /// Reports a problem and returns the `error` type, which suppresses follow-up problems.
     @discardableResult
     mutating func report(
         _ kind: CELProblem.Kind,
@@ -158,7 +158,7 @@ struct CELChecker {
 
     // MARK: Names and fields
 
-    /// How many of the known names are listed for an unknown one.
+    /// The maximum number of known names to list in the message for an unknown name.
     private static let namedNames = 12
 
     private mutating func type(ofGlobal name: String, at range: Range<Int>) -> CELType {
@@ -188,7 +188,7 @@ struct CELChecker {
         )
     }
 
-    /// Where a name is that stands in one of the values here: `parameters.settle` for `settle`.
+    /// Returns the paths of fields with this name, such as `parameters.settle` for `settle`.
     private func fields(named name: String) -> [String] {
         let variables = self.environment.variables.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
         return (variables + zip(self.locals, self.slots)).compactMap { owner, type in
@@ -216,7 +216,9 @@ struct CELChecker {
         return .bool
     }
 
-    /// Of an optional, the field is one too.
+    /// Returns the type of a selected field.
+    ///
+    /// A field of an optional is also optional.
     private mutating func type(ofField selection: CELSelection, isOptional: Bool = false) -> CELType {
         let operand = self.type(of: selection.operand)
         if case .optional(let content) = operand {

@@ -7,15 +7,16 @@ package struct CELPath: Hashable, Sendable {
     package let fields: [String]
 }
 
-/// An expression as somebody evaluates it who looks up whole paths: `steps.look.succeeded` is one value then, and no record of all steps is
-/// made for it.
+/// An expression prepared for callers that resolve whole paths.
+///
+/// `steps.check.succeeded` is then a single value, and no record of all steps has to be built.
 package final class CELPathTree: Sendable {
-    /// What the expression reads, each path once.
+    /// The paths that the expression reads, without duplicates.
     private let paths: [CELPath]
-    /// The syntax tree, with ``CELNode/Kind/path(slot:cost:)`` wherever one of them is read.
+    /// The syntax tree, with a ``CELNode/Kind/path(slot:cost:)`` node in place of each path.
     private let root: CELNode
     private let slotCount: Int
-    /// Whether the expression is a path and nothing else.
+    /// Whether the whole expression is a single path.
     private let isPath: Bool
 
     /// `names` are those that the expression needs from its environment.
@@ -27,9 +28,9 @@ package final class CELPathTree: Sendable {
         if case .path = self.root.kind { self.isPath = true } else { self.isPath = false }
     }
 
-    /// The value, which may be unknown: what ``CELExpression/evaluate(_:hostFunctions:costLimit:)`` gives by names.
+    /// Evaluates the expression with the same result as ``CELExpression/evaluate(_:hostFunctions:costLimit:)``.
     ///
-    /// - Returns: nothing when `value` knows none for one of the paths.
+    /// - Returns: The value, which may be unknown, or `nil` if `value` cannot resolve one of the paths.
     package func evaluate(
         hostFunctions: CELHostFunctions = .none,
         costLimit: Int = CELLimits.defaultCost,
@@ -52,7 +53,7 @@ package final class CELPathTree: Sendable {
         var evaluator = CELEvaluator(
             activation: .empty,
             hostFunctions: hostFunctions,
-            // Let go of them, so that variables are set in place.
+            // Consume the array, so that variables are set in place.
             slots: consume slots,
             costLimit: costLimit
         )
@@ -78,7 +79,7 @@ package final class CELPathTree: Sendable {
         private mutating func route(_ kind: CELNode.Kind) -> CELNode.Kind {
             switch kind {
             case .literal, .global, .local, .path, .invalid: kind
-            // The name of a type, which is no place where anything is read.
+            // A type name reads nothing from the environment.
             case .select(let selection) where selection.typeName != nil: kind
             case .select(let selection): .select(self.route(selection))
             case .optionalSelect(let selection): .optionalSelect(self.route(selection))
@@ -145,7 +146,7 @@ package final class CELPathTree: Sendable {
 }
 
 extension CELNode {
-    /// The path that this node is as a whole, if it is one: fields selected from a name, and nothing else done on the way.
+    /// The node as a path, or `nil` if it is not just a chain of field selections from a name.
     fileprivate var path: CELPath? {
         var fields: [String] = []
         var node = self
@@ -161,7 +162,7 @@ extension CELNode {
 }
 
 extension CELValue {
-    /// What is behind these fields, where each of them is simply there; nothing where it takes an evaluation to say what comes of them.
+    /// Returns the value at `fields` if each field is directly present, or `nil` if a full evaluation is needed.
     package func value(behind fields: ArraySlice<String>) -> CELValue? {
         var value = self
         for field in fields {

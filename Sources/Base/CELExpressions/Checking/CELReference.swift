@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A place where an expression reads something from its environment.
+/// A reference from an expression to its environment.
 package struct CELReference: Hashable, Sendable {
     /// The name and the fields selected from it: `steps.look.results` is `["steps", "look", "results"]`.
     ///
     /// A constant string index counts as a field. The path ends where anything else is done to the value.
     package private(set) var path: [String]
-    /// Of each component of the path.
+    /// The source range of each path component.
     package private(set) var ranges: [Range<Int>]
 
     fileprivate init(capacity: Int) {
@@ -70,7 +70,7 @@ extension CELNode {
         }
     }
 
-    /// The chain that this node is, if it is one.
+    /// The node as a reference, or `nil` if it is not a chain of selections.
     private var reference: CELReference? {
         guard let length = self.chainLength else {
             return nil
@@ -80,7 +80,7 @@ extension CELNode {
         return reference
     }
 
-    /// How many names a chain from a global on has; `nil` for anything else.
+    /// The number of names in a chain that starts at a global, or `nil` for any other node.
     private var chainLength: Int? {
         var node = self
         var length = 1

@@ -1,10 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What the checker knows about a value before it exists.
+/// The static type of a value.
 ///
-/// Unknown values, intervals and partial lists have no types of their own: a list whose length is
-/// uncertain is still a list.
+/// Unknown values, intervals and partial lists have no types of their own: a list of uncertain length is still a list.
 package indirect enum CELType: Hashable, Sendable {
     case int
     case uint
@@ -20,11 +19,13 @@ package indirect enum CELType: Hashable, Sendable {
     case record(CELRecordType)
     /// A value that may be absent.
     case optional(CELType)
-    /// The type of types: what `type(x)` and the name `int` have.
+    /// The type of `type(x)` and of type names such as `int`.
     case type
     /// Anything; decided when the expression is evaluated.
     case dyn
-    /// The type of a subexpression that already has a problem; it fits everywhere and stays quiet.
+    /// The type of a subexpression with a reported problem.
+    ///
+    /// It is compatible with every type, which suppresses follow-up problems.
     case error
     /// A type parameter, meaningful only in a ``CELFunctionDeclaration``.
     ///
@@ -88,10 +89,10 @@ extension CELType: CustomStringConvertible {
 extension CELType {
     private static let unresolvedName = "_"
 
-    /// The element type of `[]`, which fits any list and gives way to whatever it is joined with.
+    /// The element type of `[]`, which fits any list and takes the other type in a join.
     static let unresolved = CELType.parameter(Self.unresolvedName)
 
-    /// Whether nothing can be said, so nothing is.
+    /// Whether the type is undetermined, so that no problem is reported for it.
     var isOpen: Bool {
         switch self {
         case .dyn, .error, .parameter: true
@@ -132,7 +133,7 @@ extension CELType {
         }
     }
 
-    /// What is shown to callers: `[]` is a `list(dyn)`.
+    /// The type as shown to callers, where `[]` is a `list(dyn)`.
     var resolved: CELType {
         switch self {
         case .parameter: .dyn

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Finds the name that was probably meant.
+/// Suggests corrections for misspelled names.
 enum Suggestion {
-    /// Longer names are not compared: nobody mistypes them by a letter or two and then needs a hint.
+    /// Longer names are not compared, because a suggestion for them is unlikely to be needed.
     private static let longestName = 64
 
     /// The candidate closest to `name`, or `nil` if none is close.
@@ -38,7 +38,7 @@ enum Suggestion {
         return best?.name
     }
 
-    /// What other languages call functions, values and names of this one.
+    /// Maps the names that other languages use to their CEL equivalents.
     private static let synonyms = [
         "None": "null", "any": "exists", "args": "parameters", "collect": "map", "count": "size", "each": "all",
         "every": "all", "find": "exists", "includes": "contains", "inputs": "parameters", "len": "size",
@@ -46,23 +46,23 @@ enum Suggestion {
         "select": "filter", "some": "exists", "vars": "parameters", "where": "filter", "yes": "true",
     ]
 
-    /// What another language's name for a function is called here.
+    /// Returns the CEL equivalent of another language's function name.
     static func synonym(of name: String) -> String? {
         self.synonyms[name]
     }
 
-    /// The slip of the pen that a name probably is, or what it is in another language.
+    /// Returns the likely correction for a typo or for a name from another language.
     static func slip(for name: String, among candidates: some Sequence<String>) -> CELProblem.Typo? {
         let meant = self.synonyms[name].flatMap { candidates.contains($0) ? $0 : nil }
         return (meant ?? self.closest(to: name, among: candidates)).map { CELProblem.Typo(written: name, meant: $0) }
     }
 
-    /// `did you mean 'x'?`, ready to be a problem's help.
+    /// Returns the help text `did you mean 'x'?`, if there is a suggestion.
     static func help(for name: String, among candidates: some Sequence<String>) -> String? {
         self.slip(for: name, among: candidates)?.help
     }
 
-    /// Lower case without `_`, so that `startswith`, `starts_with` and `startsWith` are one.
+    /// Lowercases a name and removes `_`, so that `startswith`, `starts_with` and `startsWith` match.
     private static func folded(_ name: [UInt8]) -> [UInt8] {
         var result: [UInt8] = []
         for byte in name where byte != UInt8(ascii: "_") {
@@ -71,7 +71,8 @@ enum Suggestion {
         return result
     }
 
-    /// Insertions, deletions, replacements and swaps of neighbours; `nil` when more than `limit`.
+    /// Returns the number of insertions, deletions, substitutions and adjacent transpositions, or `nil` if it exceeds
+    /// `limit`.
     private static func distance(_ left: [UInt8], _ right: [UInt8], limit: Int) -> Int? {
         guard abs(left.count - right.count) <= limit else {
             return nil

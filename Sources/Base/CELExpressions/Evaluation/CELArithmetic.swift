@@ -109,7 +109,7 @@ enum CELArithmetic {
         return result
     }
 
-    /// The lowest and highest result, or unknown where they would not be the ends of an interval.
+    /// Returns the interval of possible results, or unknown if the results do not form an interval.
     private static func interval(
         _ symbol: CELOperator,
         _ left: CELValue,
@@ -121,8 +121,8 @@ enum CELArithmetic {
                 throw CELEvaluationError(.divisionByZero, "'\(left.text) \(symbol.rawValue) 0' divides by zero")
             }
         }
-        // These are monotone in each operand, so the ends are among the results of the ends. Division is so
-        // only by a number that is known.
+        // These operators are monotonic in each operand, so the bounds of the result come from the bounds of the
+        // operands. Division is monotonic only if the divisor is known.
         switch (symbol, right) {
         case (.add, _), (.subtract, _), (.multiply, _), (.divide, .int): break
         default: return .unknown(unknown)
@@ -133,7 +133,7 @@ enum CELArithmetic {
                 do throws(CELEvaluationError) {
                     results.append(try self.integer(symbol, first, second, "int"))
                 } catch {
-                    // Overflow at one end is not yet an error: the number may be the other one.
+                    // Overflow at one bound is not an error yet, because the actual value may be the other bound.
                     return .unknown(unknown)
                 }
             }

@@ -2,14 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELEvaluator {
-    /// What a macro walks over.
+    /// The elements that a macro iterates over.
     struct Walk {
         var values: [CELValue]
-        /// Of two variables, what the first stands for: keys or positions.
+        /// The keys or indices bound to the first variable of a two-variable macro.
         var keys: [CELValue]?
         /// `nil` when every element is definite.
         var flags: [Bool]?
-        /// Why elements are doubtful.
+        /// The reason that some elements are uncertain.
         var unknown: CELUnknown?
 
         func isDefinite(_ index: Int) -> Bool {
@@ -42,7 +42,7 @@ extension CELEvaluator {
         }
     }
 
-    /// Gives the variables their values for one element.
+    /// Binds the macro's variables to one element.
     mutating func enter(_ index: Int, of walk: Walk, _ macro: CELMacro) {
         if let keys = walk.keys, let second = macro.second {
             self.slots[macro.slot] = keys[index]
@@ -76,9 +76,9 @@ extension CELEvaluator {
         }
     }
 
-    /// `exists` is `||` over the elements and `all` is `&&`, with the same treatment of errors and unknowns.
+    /// Evaluates `exists` as `||` and `all` as `&&` over the elements, with the same handling of errors and unknowns.
     ///
-    /// A doubtful element never decides: it makes the answer unknown where a definite one would settle it.
+    /// An uncertain element never decides the result. Where a definite element would decide it, the result is unknown.
     private mutating func quantify(
         _ walk: Walk,
         _ macro: CELMacro,
@@ -134,7 +134,7 @@ extension CELEvaluator {
         return .bool(count == 1)
     }
 
-    /// `filter`, and `map` with or without a predicate.
+    /// Evaluates `filter`, and `map` with or without a predicate.
     private mutating func transform(_ walk: Walk, _ macro: CELMacro) throws(CELEvaluationError) -> CELValue {
         var values: [CELValue] = []
         var flags: [Bool] = []

@@ -49,7 +49,9 @@ extension CELEvaluator {
         }
     }
 
-    /// Scalars are free; what has elements costs as much as the smaller one.
+    /// Charges for a comparison.
+    ///
+    /// Scalars are free, and collections cost the size of the smaller one.
     private mutating func spend(forComparing left: CELValue, _ right: CELValue) throws(CELEvaluationError) {
         switch (left, right) {
         case (.string(let left), .string(let right)):
@@ -104,7 +106,9 @@ extension CELEvaluator {
         }
     }
 
-    /// Known only if every pair of ends agrees.
+    /// Compares two intervals.
+    ///
+    /// The result is known only if all pairs of bounds agree.
     private func orderOfIntervals(_ symbol: CELOperator, _ left: CELValue, _ right: CELValue) -> CELValue {
         var (isSometimes, isAlways) = (false, true)
         for first in left.ends {
@@ -184,7 +188,7 @@ extension CELValue {
         }
     }
 
-    /// How many parts a value has, counted up to `limit`.
+    /// Counts the value's parts, up to `limit`.
     fileprivate func weight(limit: Int) -> Int {
         var count = 0
         var pending = [self]

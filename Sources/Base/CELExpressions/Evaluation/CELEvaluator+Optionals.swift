@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELEvaluator {
-    /// `operand.?field`: none where `.field` would be an error because nothing is there.
+    /// Evaluates `operand.?field`, which is none if the field is absent.
     mutating func optionalSelect(_ selection: CELSelection) throws(CELEvaluationError) -> CELValue {
         let operand = try self.evaluate(selection.operand)
         guard case .optional(let content) = operand else {
@@ -11,7 +11,9 @@ extension CELEvaluator {
         return try self.field(selection, ofOptional: content)
     }
 
-    /// What is selected from an optional is optional again.
+    /// Selects a field of an optional.
+    ///
+    /// The result is also optional.
     func field(_ selection: CELSelection, ofOptional operand: CELValue?) throws(CELEvaluationError) -> CELValue {
         guard let operand else {
             return .optional(nil)
@@ -23,7 +25,7 @@ extension CELEvaluator {
         }
     }
 
-    /// `operand[?index]`.
+    /// Evaluates `operand[?index]`.
     mutating func optionalIndex(
         _ operand: CELNode,
         _ index: CELNode,
@@ -60,7 +62,7 @@ extension CELEvaluator {
         if case .unknown = value { value } else { .optional(value) }
     }
 
-    /// `x.orValue(y)` and `x.or(y)` look at `y` only if `x` is none.
+    /// Evaluates `x.orValue(y)` and `x.or(y)`, which evaluate `y` only if `x` is none.
     mutating func alternative(to receiver: CELValue, _ call: CELCall) throws(CELEvaluationError) -> CELValue? {
         guard case .optional(let content) = receiver, call.arguments.count == 1 else {
             return nil
@@ -93,7 +95,7 @@ extension CELValue {
         }
     }
 
-    /// What a value of its type is when nobody gave it one.
+    /// Whether this is the zero value of its type.
     var isZero: Bool {
         switch self {
         case .null: true

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELEvaluator.Walk {
-    /// `nil` for what has no elements.
+    /// Fails if `target` is not a collection.
     init?(over target: CELValue, byKey: Bool) {
         switch target {
         case .list(let elements):
@@ -31,7 +31,9 @@ extension CELEvaluator.Walk {
 }
 
 extension CELPartialList {
-    /// Behind a doubtful element nobody knows at which position the others are.
+    /// The index of each element.
+    ///
+    /// Indices after an uncertain element are unknown.
     fileprivate var positions: [CELValue] {
         var isCertain = true
         return self.elements.enumerated().map { index, element in
@@ -42,7 +44,9 @@ extension CELPartialList {
 }
 
 extension CELEvaluator {
-    /// `transformMap` and `transformMapEntry`; a doubtful entry makes the whole map unknown.
+    /// Evaluates `transformMap` and `transformMapEntry`.
+    ///
+    /// An uncertain entry makes the whole map unknown.
     mutating func transformMap(_ walk: Walk, _ macro: CELMacro) throws(CELEvaluationError) -> CELValue {
         guard let body = macro.body, let keys = walk.keys else {
             preconditionFailure("the parser gives transformMap two variables and an expression")
@@ -78,7 +82,7 @@ extension CELEvaluator {
         }
     }
 
-    /// `optMap` and `optFlatMap`.
+    /// Evaluates `optMap` and `optFlatMap`.
     mutating func mapOptional(_ target: CELValue, _ macro: CELMacro) throws(CELEvaluationError) -> CELValue {
         guard case .optional(let content) = target, let body = macro.body else {
             throw Self.noOverload(

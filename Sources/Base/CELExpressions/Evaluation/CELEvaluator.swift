@@ -5,7 +5,7 @@
 struct CELEvaluator {
     let activation: CELActivation
     let hostFunctions: CELHostFunctions
-    /// The values of macro variables, and behind them those of the paths of a ``CELPathTree``.
+    /// The values of the macro variables, followed by the values of the paths of a ``CELPathTree``.
     var slots: [CELValue]
     var cost: CELCost
 
@@ -167,7 +167,7 @@ struct CELEvaluator {
         case (.partialList(let list), .int(let number)):
             let count = list.elements.count
             let position = try self.position(key, count: count, at: index.range)
-            // Known only if nothing before it may be missing.
+            // The element is known only if all earlier elements are definite.
             guard list.elements[...position].allSatisfy(\.isDefinite), number >= 0 else {
                 return .unknown(list.unknown)
             }
@@ -261,10 +261,10 @@ struct CELEvaluator {
         }
     }
 
-    /// `&&` with `false` and `||` with `true` as the decisive value.
+    /// Evaluates `&&`, where `false` is decisive, and `||`, where `true` is decisive.
     ///
-    /// An operand with the decisive value settles it, whatever the others are; else unknown wins over an
-    /// error, and an error over the rest.
+    /// A decisive operand determines the result regardless of the others. Otherwise unknown takes precedence over an
+    /// error, and an error over any other value.
     private mutating func logical(
         _ operands: [CELNode],
         decisive: Bool
@@ -372,7 +372,9 @@ struct CELEvaluator {
 }
 
 extension CELStandardFunction {
-    /// Whether the number of arguments is right; a body may then rely on it.
+    /// Whether the argument count is valid.
+    ///
+    /// Function bodies rely on this check.
     fileprivate func takes(_ arguments: [CELValue], isMethod: Bool) -> Bool {
         self.overloads.contains { $0.isMethod == isMethod && $0.takes(count: arguments.count) }
     }

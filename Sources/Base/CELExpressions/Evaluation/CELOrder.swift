@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How two values compare.
+/// The result of comparing two values.
 enum CELOrder: Hashable, Sendable {
     case ascending
     case same
@@ -19,7 +19,9 @@ enum CELOrder: Hashable, Sendable {
         left < right ? .ascending : left == right ? .same : .descending
     }
 
-    /// By code points, which is by UTF-8 bytes; Swift's `<` would normalize first.
+    /// Compares by code points, which equals UTF-8 byte order.
+    ///
+    /// Swift's `<` would normalize first.
     static func of(_ left: String, _ right: String) -> CELOrder {
         var leftBytes = left.utf8.makeIterator()
         var rightBytes = right.utf8.makeIterator()
@@ -64,7 +66,7 @@ enum CELOrder: Hashable, Sendable {
         }
     }
 
-    /// As two doubles: an integer beyond 2^53 stands for the double that is nearest to it.
+    /// Compares as doubles, so an integer beyond 2^53 is rounded to the nearest double.
     private static func of<Integer: FixedWidthInteger>(_ left: Integer, _ right: Double) -> CELOrder? {
         right.isNaN ? nil : .of(Double(left), right)
     }
@@ -107,9 +109,9 @@ enum CELTruth: Hashable, Sendable {
 }
 
 extension CELValue {
-    /// What an expression calls equal: `true`, `false` or unknown.
+    /// Evaluates CEL equality to `true`, `false` or unknown.
     ///
-    /// Numbers compare by value across types, NaN equals nothing, values of different kinds are unequal.
+    /// Numbers compare by value across types. NaN equals nothing, and values of different kinds are unequal.
     package func equals(_ other: CELValue) -> CELValue {
         self.truthOfEquality(with: other).value
     }
@@ -117,7 +119,7 @@ extension CELValue {
     func truthOfEquality(with other: CELValue) -> CELTruth {
         switch (self, other) {
         case (.string(let left), .string(let right)):
-            // Swift's equality is coarser than that of code points, but fast at saying no.
+            // Swift's equality is coarser than code point equality, but rejects unequal strings quickly.
             return CELTruth(left == right && left.utf8.elementsEqual(right.utf8))
         case (.unknown(let left), _):
             return .unknown(CELUnknown.merged(other.uncertainty, left))
@@ -211,7 +213,7 @@ extension CELRecord {
 }
 
 extension CELInterval {
-    /// Never `yes`: there are at least two possible numbers.
+    /// Never returns `yes`, because an interval contains at least two numbers.
     fileprivate func truthOfEquality(with other: CELValue) -> CELTruth {
         let reasons = CELUnknown.merged(other.uncertainty, self.unknown)
         switch other {

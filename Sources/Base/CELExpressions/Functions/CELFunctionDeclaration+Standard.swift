@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELFunctionDeclaration {
-    /// What every environment has, for editors to offer.
+    /// The standard functions, for editor completion.
     package static var standard: [CELFunctionDeclaration] {
         CELStandardFunction.names.flatMap { CELStandardFunction.overloads(named: $0) }
     }

@@ -16,7 +16,7 @@ extension CELStandardFunction {
             }
         },
         shifting("math.bitShiftLeft") { $0 << $1 },
-        // A negative int moves in zeros: the sign is a bit like any other here.
+        // This is a logical shift: it fills with zeros even for a negative int.
         shifting("math.bitShiftRight") { $0 >> $1 },
     ]
 
@@ -36,7 +36,9 @@ extension CELStandardFunction {
         }
     }
 
-    /// By 64 bits or more nothing is left; a negative distance is an error.
+    /// Defines a shift function.
+    ///
+    /// Shifting by 64 bits or more gives zero, and a negative distance is an error.
     private static func shifting(
         _ name: String,
         _ shift: @escaping @Sendable (UInt64, UInt64) -> UInt64

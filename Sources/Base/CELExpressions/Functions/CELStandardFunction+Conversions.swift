@@ -81,7 +81,7 @@ extension CELStandardFunction {
         ]) { arguments, _ throws(CELEvaluationError) in try Self.timestamp(arguments) },
     ]
 
-    /// The only argument, if it already is what is asked for.
+    /// Returns the single argument if it already has the target type.
     private static func identity(_ arguments: [CELValue], _ isRight: (CELValue) -> Bool) -> CELValue? {
         arguments.first.flatMap { isRight($0) ? $0 : nil }
     }
@@ -104,7 +104,7 @@ extension CELStandardFunction {
             }
             return .int(result)
         case .double(let value):
-            // The bounds themselves are left out, because they are what larger numbers round to.
+            // Exclude the bounds, because larger numbers round to them.
             guard value > -0x1p63, value < 0x1p63 else {
                 throw self.outOfRange(.double(value), for: "int")
             }

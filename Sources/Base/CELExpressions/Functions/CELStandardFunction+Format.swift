@@ -108,7 +108,7 @@ extension CELStandardFunction {
             return text
         }
 
-        /// As `string()` writes it; lists and maps with what they hold.
+        /// Formats a value as `string()` does, including the contents of lists and maps.
         private static func plain(_ value: CELValue) -> String? {
             switch value {
             case .duration(let value): return value.secondsText
@@ -134,7 +134,7 @@ extension CELStandardFunction {
             }
         }
 
-        /// The fewest digits that read back as the same number, and no exponent.
+        /// Returns the shortest round-trip form, without an exponent.
         private static func plainDigits(_ value: Double) -> String {
             let shortest = CELValue.shortest(value)
             let parts = shortest.split(separator: "e")
@@ -203,7 +203,7 @@ enum DecimalText {
         var exponent = 0
         var text = String(repeating: "0", count: digits + 1)
         if value != 0 {
-            // The shortest form says where the first digit is; rounding may move it by one.
+            // The shortest form gives the exponent, but rounding may change it by one.
             exponent = self.exponent(of: value.magnitude)
             text = self.text(self.scaled(value.magnitude, by: digits - exponent))
             if text.utf8.count > digits + 1 {
@@ -217,7 +217,7 @@ enum DecimalText {
         return "\(sign)\(text.prefix(1))\(tail)e\(exponent < 0 ? "-" : "+")\(power)"
     }
 
-    /// Of the first digit that is not zero.
+    /// Returns the decimal exponent of the first nonzero digit.
     private static func exponent(of magnitude: Double) -> Int {
         let text = "\(magnitude)"
         let parts = text.split(separator: "e")
@@ -265,7 +265,7 @@ enum DecimalText {
     }
 }
 
-/// A natural number of any size; as much arithmetic as writing doubles takes.
+/// An arbitrary-precision natural number, with only the arithmetic needed to format doubles.
 private struct Limbs {
     private static let base: UInt64 = 1_000_000_000
     /// Nine decimal digits each, lowest first, without zeros at the end.
@@ -293,7 +293,7 @@ private struct Limbs {
         }
     }
 
-    /// The nearest whole number, and of two equally near ones the even one.
+    /// Divides and rounds to the nearest integer, with ties to even.
     func dividedRounding(by divisor: Limbs) -> Limbs {
         var quotient = Limbs(0)
         var remainder = Limbs(0)

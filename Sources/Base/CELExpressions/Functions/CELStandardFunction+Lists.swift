@@ -89,7 +89,9 @@ extension CELStandardFunction {
         },
     ]
 
-    /// The reasons of every element that is not known; functions that look at all elements cannot answer then.
+    /// Merges the reasons of all unknown elements.
+    ///
+    /// A function that reads every element then has an unknown result.
     static func unknownElement(of elements: [CELValue]) -> CELUnknown? {
         var result: CELUnknown?
         for element in elements {

@@ -91,7 +91,9 @@ extension CELStandardFunction {
         return best
     }
 
-    /// From 2^52 on every double is whole; below, an integer holds the whole part exactly.
+    /// Defines a rounding function.
+    ///
+    /// Doubles from 2^52 up are already integers, and smaller ones fit an integer type exactly.
     private static func rounding(
         _ name: String,
         _ round: @escaping @Sendable (_ whole: Double, _ value: Double) -> Double
@@ -104,12 +106,13 @@ extension CELStandardFunction {
                 return .double(value)
             }
             let result = round(Double(Int64(value)), value)
-            // What rounds to zero keeps its sign, -0.0 included.
+            // A value that rounds to zero keeps its sign, including -0.0.
             return .double(result == 0 && value.sign == .minus ? -0.0 : result)
         }
     }
 
-    /// Correctly rounded, in whole numbers: `squareRoot()` would call the C library in some builds.
+    /// Computes a correctly rounded square root with integer arithmetic, because `squareRoot()` calls the C library in
+    /// some builds.
     private static func squareRoot(_ value: Double) -> Double {
         guard value > 0, value.isFinite else {
             return value < 0 ? .nan : value
@@ -129,7 +132,7 @@ extension CELStandardFunction {
             }
             bit >>= 1
         }
-        // One bit more than a double has, and never exactly in the middle.
+        // The root has one bit more than a double, and is never an exact tie.
         let rounded = Double(UInt64(root) / 2 + UInt64(root) % 2)
         return rounded * Double(sign: .plus, exponent: exponent / 2 + 1, significand: 1)
     }

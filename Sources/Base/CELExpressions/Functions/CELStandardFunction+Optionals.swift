@@ -36,7 +36,7 @@ extension CELStandardFunction {
             }
             return value
         },
-        // The evaluator answers both before it gets here, unless the receiver is no optional.
+        // The evaluator handles both functions itself, so these bodies run only if the receiver is not an optional.
         CELStandardFunction([.method("or", [optional, optional], optional)]) { _, _ throws(CELEvaluationError) in nil },
         CELStandardFunction([.method("orValue", [optional, content], content)]) { _, _ throws(CELEvaluationError) in nil
         },

@@ -3,7 +3,7 @@
 
 extension CELStandardFunction {
     static let patterns: [CELStandardFunction] = [
-        // A constant pattern is read once, by the parser, and does not come here.
+        // The parser compiles constant patterns, so only dynamic patterns reach this body.
         CELStandardFunction([
             .method("matches", [.string, .string], .bool), .function("matches", [.string, .string], .bool),
         ]) { arguments, cost throws(CELEvaluationError) in

@@ -72,7 +72,7 @@ extension CELStandardFunction {
         },
     ]
 
-    /// A question about a text and a part of it.
+    /// Defines a predicate on a string and a substring.
     private static func test(
         _ name: String,
         _ answer: @escaping @Sendable ([UInt8], [UInt8]) -> Bool
@@ -87,7 +87,7 @@ extension CELStandardFunction {
         }
     }
 
-    /// Works on UTF-8 and may touch ASCII bytes only.
+    /// Defines a transform on UTF-8 bytes, which may change only ASCII bytes.
     private static func change(
         _ name: String,
         _ change: @escaping @Sendable ([UInt8]) -> [UInt8]
@@ -151,7 +151,7 @@ extension CELStandardFunction {
         guard case .int(let limit) = arguments[index] else {
             return nil
         }
-        // No text has that many parts; the highest number would not bear counting one further.
+        // Treat the maximum as unlimited, because incrementing it would overflow.
         return .some(limit < 0 || limit == .max ? nil : Int(limit))
     }
 
@@ -214,7 +214,7 @@ extension CELStandardFunction {
     }
 }
 
-/// Texts as CEL sees them: sequences of code points.
+/// String operations on code points, as CEL defines them.
 private enum Text {
     static func scalars(_ text: String, _ cost: inout CELCost) throws(CELEvaluationError) -> [Unicode.Scalar] {
         try cost.spend(bytes: text.utf8.count)
@@ -227,7 +227,7 @@ private enum Text {
         return String(view)
     }
 
-    /// A position from the start up to and including the end.
+    /// Validates an index, which may equal the length.
     static func position(_ index: Int64, in scalars: [Unicode.Scalar]) throws(CELEvaluationError) -> Int {
         guard index >= 0, index <= Int64(scalars.count) else {
             throw CELEvaluationError(

@@ -47,7 +47,7 @@ extension CELStandardFunction {
                 guard arguments.count == 2, case .string(let zone) = arguments[1] else {
                     return nil
                 }
-                // The evaluator asks the host for zones by name before it gets here.
+                // The evaluator resolves named zones through the host before calling this body.
                 guard let offset = zoneOffset(named: zone) else {
                     throw CELEvaluationError(.invalidArgument, Self.unknownZone(zone), help: Self.helpForZone)
                 }

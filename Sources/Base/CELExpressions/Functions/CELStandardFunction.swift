@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is left to spend on an evaluation.
+/// The remaining cost budget of an evaluation.
 struct CELCost {
     private(set) var remaining: Int
     private let limit: Int
@@ -26,21 +26,21 @@ struct CELCost {
         )
     }
 
-    /// For text and bytes that are read or made.
+    /// Charges for reading or producing text or bytes.
     mutating func spend(bytes: Int) throws(CELEvaluationError) {
         try self.spend(bytes / 16)
     }
 }
 
-/// A function that every environment has: its overloads and what it does, side by side.
+/// A standard function, with its overloads and its implementation.
 struct CELStandardFunction: Sendable {
-    /// Gets the receiver first; `nil` means that no overload fits.
+    /// The implementation, which receives the receiver first and returns `nil` if no overload matches.
     typealias Body = @Sendable ([CELValue], inout CELCost) throws(CELEvaluationError) -> CELValue?
 
     let overloads: [CELFunctionDeclaration]
     /// Whether the body deals with unknown values, intervals and partial lists itself.
     let takesUncertain: Bool
-    /// Of the getters of timestamps: the answer where clocks are that many seconds east of UTC.
+    /// For a timestamp getter, the implementation that takes an offset in seconds east of UTC.
     let atOffset: (@Sendable (CELTimestamp, Int64) -> CELValue)?
     let body: Body
 
@@ -60,12 +60,12 @@ struct CELStandardFunction: Sendable {
         isMethod ? self.methods[name] : self.functions[name]
     }
 
-    /// All overloads under a name, of both styles.
+    /// Returns all overloads with this name, both functions and methods.
     static func overloads(named name: String) -> [CELFunctionDeclaration] {
         self.overloads[name] ?? []
     }
 
-    /// Sorted.
+    /// The names, sorted.
     static let names: [String] = Set(
         all.flatMap { $0.overloads.map(\.name) } + CELMacro.Name.allCases.map(\.rawValue) + ["has"]
     ).sorted()

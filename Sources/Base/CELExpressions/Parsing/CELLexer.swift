@@ -3,7 +3,7 @@
 
 /// Splits a text into tokens.
 ///
-/// It never stops early: what is no token becomes an `invalid` one and a problem, and the text goes on.
+/// The lexer never stops early. Invalid input produces an `invalid` token and a problem, and lexing continues.
 struct CELLexer {
     private let bytes: [UInt8]
     private var position = 0
@@ -147,7 +147,7 @@ struct CELLexer {
         return hasSign && self.peek(2)?.isDigit == true ? 2 : nil
     }
 
-    /// `30s` is what people write elsewhere in a runbook.
+    /// Rejects a number with a unit, such as `30s`, which is valid elsewhere in a runbook.
     private mutating func refuseUnit(from start: Int) {
         self.skip(\.isIdentifierPart)
         let word = self.text(start..<self.position)
@@ -174,7 +174,7 @@ struct CELLexer {
         self.append(.string(String(decoding: literal.content, as: UTF8.self)), from: start)
     }
 
-    // MARK: The rest
+    // MARK: Other tokens
 
     private mutating func readQuotedIdentifier() {
         let start = self.position
@@ -211,7 +211,7 @@ struct CELLexer {
         case 0x80...: help = "a name may contain the letters a to z, digits and _"
         default: break
         }
-        // A run of strangers is one problem; its bytes may be the parts of one character.
+        // Report a run of invalid bytes as one problem, because they may form one character.
         let isPlain = self.bytes[start] < 0x80
         self.position += 1
         while !isPlain, let byte = self.peek(), byte >= 0x80 {

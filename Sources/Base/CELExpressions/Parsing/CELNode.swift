@@ -7,11 +7,13 @@
 package final class CELNode: Sendable {
     package enum Kind: Sendable {
         case literal(CELValue)
-        /// A name that the environment has to know.
+        /// A name from the environment.
         case global(String)
         /// A variable of an enclosing macro, by its slot in the evaluator's frame.
         case local(String, slot: Int)
-        /// What is known beforehand, by its slot; it stands in the tree of a ``CELPathTree`` alone, for so many nodes.
+        /// A path that is resolved in advance, used only in a ``CELPathTree``.
+        ///
+        /// `cost` is the number of nodes that it replaces.
         case path(slot: Int, cost: Int)
         case select(CELSelection)
         /// `operand.?field`.
@@ -35,7 +37,9 @@ package final class CELNode: Sendable {
         case macro(CELMacro)
         /// `cel.bind(name, value, body)`.
         case bind(CELBinding)
-        /// Stands where the text could not be understood; there is a problem about it.
+        /// A placeholder for text that could not be parsed.
+        ///
+        /// A problem has been reported for it.
         case invalid
     }
 
@@ -51,7 +55,9 @@ package final class CELNode: Sendable {
         self.height = 1 + Self.height(below: kind)
     }
 
-    /// The height of the highest child, without a list of the children: every node of every expression asks.
+    /// Returns the greatest height of the children.
+    ///
+    /// It runs for every node, so it does not allocate an array.
     private static func height(below kind: Kind) -> Int {
         switch kind {
         case .literal, .global, .local, .path, .invalid: 0
@@ -68,14 +74,14 @@ package final class CELNode: Sendable {
         }
     }
 
-    /// In the order of the text.
+    /// The children in source order.
     package var children: [CELNode] {
         var children: [CELNode] = []
         self.eachChild { children.append($0) }
         return children
     }
 
-    /// Calls `body` with the children in the order of the text.
+    /// Calls `body` with each child in source order.
     func eachChild(_ body: (CELNode) -> Void) {
         switch self.kind {
         case .literal, .global, .local, .path, .invalid: break
@@ -128,7 +134,7 @@ package final class CELSelection: Sendable {
         self.field = field
         self.fieldRange = fieldRange
         self.isQualified = operand.isQualified
-        // Those names begin with a capital, and nearly no field does.
+        // Type names begin with a capital letter, and almost no field does.
         let isCapital = field.utf8.first.map { $0 < UInt8(ascii: "a") } ?? false
         let mayBeType = isCapital && self.isQualified && Self.typeFields.contains(field)
         let name = mayBeType ? operand.qualifiedName.map { "\($0).\(field)" } : nil
@@ -194,9 +200,9 @@ package final class CELCall: Sendable {
     package let nameRange: Range<Int>
     package let receiver: CELNode?
     package let arguments: [CELNode]
-    /// `nil` for a function of the host.
+    /// `nil` for a host function.
     let standard: CELStandardFunction?
-    /// Of `matches`, when it is a constant.
+    /// The compiled pattern of a `matches` call, if it is a constant.
     let pattern: CELPattern?
 
     init(name: String, nameRange: Range<Int>, receiver: CELNode?, arguments: [CELNode]) {
@@ -206,14 +212,14 @@ package final class CELCall: Sendable {
         self.arguments = arguments
         self.standard = CELStandardFunction.named(name, isMethod: receiver != nil)
         if name == "matches", case .literal(.string(let text)) = arguments.last?.kind {
-            // What is wrong with it is for the checker to say.
+            // The checker reports an invalid pattern.
             self.pattern = try? CELPattern(text)
         } else {
             self.pattern = nil
         }
     }
 
-    /// The same call of other operands.
+    /// Copies `call` with different operands.
     init(_ call: CELCall, receiver: CELNode?, arguments: [CELNode]) {
         self.name = call.name
         self.nameRange = call.nameRange
@@ -233,12 +239,12 @@ package final class CELMacro: Sendable {
         case filter
         case map
         case sortBy
-        /// `exists_one`, as the macros with two variables spell it.
+        /// The two-variable spelling of `exists_one`.
         case existsOneOfTwo = "existsOne"
         case transformList
         case transformMap
         case transformMapEntry
-        /// Of an optional.
+        /// Maps an optional.
         case optMap
         case optFlatMap
     }
@@ -251,9 +257,9 @@ package final class CELMacro: Sendable {
     let slot: Int
     /// The value, when the first variable is an index or a key.
     package let second: Variable?
-    /// Of `all`, `exists`, `exists_one`, `filter` and the `map` with three arguments.
+    /// The predicate of `all`, `exists`, `exists_one`, `filter` and the three-argument `map`.
     package let predicate: CELNode?
-    /// What `map` and its like make of an element, or the key `sortBy` sorts by.
+    /// The transform of `map` and similar macros, or the sort key of `sortBy`.
     package let body: CELNode?
 
     package struct Variable: Sendable {
@@ -284,7 +290,7 @@ package final class CELMacro: Sendable {
     }
 }
 
-/// `cel.bind(name, value, body)`: the value is worked out once, and has a name in the body.
+/// A `cel.bind(name, value, body)` expression, which evaluates the value once and names it in the body.
 package final class CELBinding: Sendable {
     package let name: String
     let slot: Int

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELParser {
-    /// What may follow a primary: `{ "." field | "." method "(" … ")" | "[" index "]" }`.
+    /// Parses the suffixes of a primary: `{ "." field | "." method "(" … ")" | "[" index "]" }`.
     mutating func parseSuffixes(of operand: CELNode) -> CELNode {
         var result = operand
         while true {

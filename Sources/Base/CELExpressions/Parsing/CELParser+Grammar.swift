@@ -58,7 +58,7 @@ extension CELParser {
         }
     }
 
-    /// Everything that binds tighter than `precedence`, left to right.
+    /// Parses all operators that bind tighter than `precedence`, from left to right.
     private mutating func parseBinary(above precedence: Int) -> CELNode {
         var left = self.parseUnary()
         while let infix = Infix(self.current), infix.precedence > precedence {
@@ -129,7 +129,9 @@ extension CELParser {
         return result
     }
 
-    /// A sign directly before a number belongs to it, else the lowest integer could not be written.
+    /// Parses a minus sign and a number as one literal.
+    ///
+    /// Otherwise the minimum integer could not be written.
     private mutating func parseNegativeNumber(from start: Int) -> CELNode? {
         let token = self.current
         let range = start..<token.range.upperBound
@@ -179,7 +181,7 @@ extension CELParser {
         case .symbol(.leftParenthesis):
             let inner = self.parseExpression()
             self.expectClosing(.rightParenthesis, of: token)
-            // The parentheses are not part of the node: a problem points at what is inside.
+            // Exclude the parentheses from the node, so that problems point at the inner expression.
             return inner
         case .symbol(.leftBracket):
             let elements = self.parseList(closing: .rightBracket, opening: token, allowsOptional: true)
@@ -203,7 +205,7 @@ extension CELParser {
             at: token.isEnd ? self.endRange : token.range,
             help: help
         )
-        // A closing bracket belongs to somebody else, who would miss it.
+        // Leave a closing bracket for the enclosing construct to consume.
         switch token.kind {
         case .symbol(.rightParenthesis), .symbol(.rightBracket), .symbol(.rightBrace), .symbol(.comma), .symbol(.colon):
             self.stepBack()
@@ -213,7 +215,7 @@ extension CELParser {
         return self.invalid(at: token.range)
     }
 
-    /// The last token, which is where something is missing at the end.
+    /// The range of the last token, used to report an unexpected end of input.
     private var endRange: Range<Int> {
         self.lastTokenRange ?? self.current.range
     }
@@ -267,7 +269,9 @@ extension CELParser {
         }
     }
 
-    /// The elements up to the closing bracket; a comma behind the last one is allowed.
+    /// Parses the elements up to the closing bracket.
+    ///
+    /// A trailing comma is allowed.
     mutating func parseList(
         closing: CELToken.Symbol,
         opening: CELToken,

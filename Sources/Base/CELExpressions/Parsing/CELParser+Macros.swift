@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELParser {
-    /// The name of a macro's variable, if one stands here with a comma behind it.
+    /// Parses a macro variable name, if the current token is a name followed by a comma.
     private mutating func parseVariable() -> CELToken? {
         let token = self.current
         guard case .identifier(let word) = token.kind, !CELToken.isKeyword(word),
@@ -91,7 +91,7 @@ extension CELParser {
 }
 
 extension CELMacro.Name {
-    /// What stands behind the variables, in words.
+    /// A description of the argument that follows the variables.
     var argument: String {
         switch self {
         case .all, .exists, .existsOne, .existsOneOfTwo, .filter: "a condition"
@@ -100,7 +100,7 @@ extension CELMacro.Name {
         }
     }
 
-    /// How many arguments stand behind the variables.
+    /// The allowed number of arguments after the variables.
     fileprivate var counts: ClosedRange<Int> {
         switch self {
         case .map, .transformList, .transformMap, .transformMapEntry: 1...2

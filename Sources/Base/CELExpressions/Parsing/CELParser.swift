@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Turns tokens into a syntax tree, by precedence climbing.
+/// Builds a syntax tree from tokens by precedence climbing.
 ///
-/// A mistake becomes a problem and an `invalid` node, and parsing goes on behind it, so that one pass
-/// finds several mistakes. Nesting is limited, so no text can exhaust the stack.
+/// A syntax error produces a problem and an `invalid` node, and parsing continues, so one pass can find several errors.
+/// Nesting is limited, so no input can overflow the stack.
 struct CELParser {
     private let source: [UInt8]
     private var tokens: [CELToken]
@@ -58,7 +58,7 @@ struct CELParser {
         return (root, [])
     }
 
-    /// One problem where a run of tokens fits nothing: each of them says the same once more.
+    /// Merges the repeated problems from a run of unexpected tokens into one.
     private func withoutEchoes(_ problems: [CELProblem]) -> [CELProblem] {
         var kept: [CELProblem] = []
         var last: CELProblem?
@@ -124,14 +124,14 @@ struct CELParser {
         guard self.problems.count < CELLimits.problems else {
             return
         }
-        // One problem for each place; behind a limit nothing was read, so nothing can be said about it.
+        // Report one problem per position, and none after a limit was reached, because the rest was not parsed.
         guard !self.problems.contains(where: { $0.range == range || $0.kind == .limit }) else {
             return
         }
         self.problems.append(CELProblem(kind, message, at: range, help: help, slip: slip))
     }
 
-    /// Whether something is wrong there already, from which more would only follow.
+    /// Whether a problem was already reported in `range`, so that further ones would be follow-up errors.
     func hasProblem(in range: Range<Int>) -> Bool {
         self.problems.contains { range.contains($0.range.lowerBound) }
     }
@@ -140,7 +140,7 @@ struct CELParser {
         CELNode(.invalid, range)
     }
 
-    /// What a person would call the token.
+    /// Describes a token for a message.
     func name(of token: CELToken) -> String {
         guard !token.isEnd else {
             return "the end of the expression"
@@ -149,7 +149,7 @@ struct CELParser {
         return text.utf8.count <= 40 ? "'\(text)'" : "'\(text.prefix(36))…'"
     }
 
-    /// Reports what is here instead of what was needed, unless the lexer already complained about it.
+    /// Reports an unexpected token, unless the lexer already reported it.
     mutating func reportUnexpected(needed: String, help: String? = nil) {
         let token = self.current
         guard token.kind != .invalid else {
@@ -167,7 +167,7 @@ struct CELParser {
         self.report("unexpected \(self.name(of: token))", at: token.range, slip: Self.symbol(for: token))
     }
 
-    /// What other languages write as a word.
+    /// Suggests the symbol for an operator that other languages write as a word.
     private static func symbol(for token: CELToken) -> CELProblem.Typo? {
         guard case .identifier(let word) = token.kind else {
             return nil
@@ -200,7 +200,7 @@ struct CELParser {
         self.recover(to: closing)
     }
 
-    /// Skips to the bracket that closes this level, so that the rest is still looked at.
+    /// Skips to the bracket that closes this level, so that the rest is still parsed.
     private mutating func recover(to closing: CELToken.Symbol) {
         var level = 0
         while true {
@@ -224,7 +224,7 @@ struct CELParser {
 
     // MARK: Nodes and scopes
 
-    /// A node, unless the tree would become too deep for everything that walks it.
+    /// Creates a node, unless the tree would exceed the depth limit.
     mutating func node(_ kind: CELNode.Kind, _ range: Range<Int>) -> CELNode {
         let node = CELNode(kind, range)
         guard node.height > CELLimits.nesting else {
@@ -243,7 +243,7 @@ struct CELParser {
         )
     }
 
-    /// Runs `body` one level deeper, or gives up on the whole text: nothing sensible follows 200 brackets.
+    /// Runs `body` one level deeper, or abandons the whole text at the nesting limit.
     mutating func nested(_ body: (inout CELParser) -> CELNode) -> CELNode {
         self.depth += 1
         defer { self.depth -= 1 }

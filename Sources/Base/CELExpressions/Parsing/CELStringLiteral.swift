@@ -6,7 +6,7 @@ struct CELStringLiteral {
     /// Everything up to and including the opening quotes.
     struct Opening: Hashable {
         var start: Int
-        /// Where the content begins.
+        /// The offset of the content.
         var content: Int
         var quote: UInt8
         var isTriple: Bool
@@ -54,7 +54,7 @@ struct CELStringLiteral {
         self.position = opening.content
     }
 
-    /// Reads to the closing quotes and returns the offset behind them, or behind what there is of the literal.
+    /// Reads the literal and returns the offset after its closing quotes, or after its end if it is unterminated.
     mutating func read() -> Int {
         while self.position < self.bytes.count {
             let byte = self.bytes[self.position]
@@ -93,7 +93,7 @@ struct CELStringLiteral {
         return self.bytes[self.position...].starts(with: [quote, quote, quote]) ? self.position + 3 : nil
     }
 
-    /// In a raw literal a backslash is itself; the quote behind it is still a quote.
+    /// Reads a backslash in a raw literal, where it does not escape a following quote.
     private mutating func readRawBackslash() {
         self.content.append(UInt8(ascii: "\\"))
         self.position += 1
@@ -122,7 +122,7 @@ struct CELStringLiteral {
             self.position -= 1
             self.append(self.octal(), isOctet: true, from: start)
         default:
-            // Take in the rest of a character of several bytes.
+            // Include the remaining bytes of a multibyte character.
             while self.position < self.bytes.count, self.bytes[self.position] & 0xc0 == 0x80, code >= 0x80 {
                 self.position += 1
             }
@@ -174,7 +174,9 @@ struct CELStringLiteral {
         return value
     }
 
-    /// Two `\u` that are a surrogate pair are one code point; a lone surrogate is none.
+    /// Reads a `\u` escape.
+    ///
+    /// A surrogate pair forms one code point, and a lone surrogate is invalid.
     private mutating func fourDigits() -> UInt32? {
         guard let first = self.hexadecimal(digits: 4) else {
             return nil

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A lexical element with its place.
+/// A token and its source range.
 struct CELToken: Hashable, Sendable {
     enum Kind: Hashable, Sendable {
         case identifier(String)
@@ -49,7 +49,9 @@ struct CELToken: Hashable, Sendable {
     var kind: Kind
     var range: Range<Int>
 
-    /// Asked for every token several times, so it does not go through the equality of all kinds.
+    /// Whether the token is this symbol.
+    ///
+    /// It is called several times per token, so it avoids the slower equality of `Kind`.
     func isSymbol(_ symbol: Symbol) -> Bool {
         if case .symbol(let own) = self.kind { own == symbol } else { false }
     }
@@ -58,7 +60,7 @@ struct CELToken: Hashable, Sendable {
         if case .end = self.kind { true } else { false }
     }
 
-    /// Whether a word cannot name a field either.
+    /// Whether a word is a keyword, which cannot even be a field name.
     static func isKeyword(_ word: String) -> Bool {
         switch word.utf8.count {
         case 2: word == "in"
@@ -105,7 +107,7 @@ extension CELToken.Symbol {
         }
     }
 
-    /// The operator between two operands that it is, if it is one.
+    /// The binary operator for this symbol, if any.
     var infix: CELOperator? {
         switch self {
         case .plus: .add

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which characters are one but for their case, in Unicode's simple folding.
+/// Unicode simple case folding.
 enum CELCaseFolding {
-    /// Families that going to upper and lower case does not walk through.
+    /// Case-equivalent characters that converting to upper and lower case does not find.
     private static let families: [[Unicode.Scalar]] = [
         ["K", "k", "\u{212a}"], ["S", "s", "\u{17f}"], ["\u{b5}", "\u{39c}", "\u{3bc}"],
         ["\u{c5}", "\u{e5}", "\u{212b}"], ["\u{df}", "\u{1e9e}"], ["\u{1c4}", "\u{1c5}", "\u{1c6}"],
@@ -25,12 +25,13 @@ enum CELCaseFolding {
         }
     )
 
-    /// The others that are the same when case does not matter.
+    /// Returns the other characters that match `scalar` case-insensitively.
     static func variants(of scalar: Unicode.Scalar) -> [Unicode.Scalar] {
         if let others = self.relatives[scalar] {
             return others
         }
-        // Greek with iota below: the capitals are eight further, and have no upper case of one character.
+        // Greek with iota subscript: the capitals are 8 code points higher, and there is no single-character uppercase
+        // mapping.
         if (0x1f80...0x1faf).contains(scalar.value) {
             return Unicode.Scalar(scalar.value ^ 8).map { [$0] } ?? []
         }

@@ -17,7 +17,7 @@ extension CELPattern {
             if search.hasMatched {
                 return true
             }
-            // A dozen comparisons are about as much work as one node of an expression.
+            // Twelve comparisons take about as long as evaluating one node.
             try cost.spend(1 + search.size / 12)
             guard let scalar = next else {
                 return false
@@ -28,13 +28,13 @@ extension CELPattern {
         }
     }
 
-    /// Every place in the pattern that the text so far may lead to.
+    /// The set of pattern states that the text so far can reach.
     private struct Search {
         private let instructions: [Instruction]
-        /// Places that wait for a character, each once.
+        /// The states that wait for a character, without duplicates.
         private var current: [Int] = []
         private var following: [Int] = []
-        /// By instruction: the step in which it was last entered.
+        /// The step in which each instruction was last entered.
         private var entered: [Int]
         private var stepNumber = 1
         private var pending: [Int] = []
@@ -51,7 +51,7 @@ extension CELPattern {
 
         var isStuck: Bool { self.current.isEmpty && !self.hasMatched }
 
-        /// Follows everything that needs no character.
+        /// Follows all transitions that consume no character.
         mutating func enter(_ start: Int, between previous: Unicode.Scalar?, and next: Unicode.Scalar?) {
             self.pending.append(start)
             while let place = self.pending.popLast() {
@@ -107,7 +107,9 @@ extension CELPattern.Assertion {
         }
     }
 
-    /// As RE2 has it: ASCII only.
+    /// Whether `scalar` is a word character.
+    ///
+    /// As in RE2, only ASCII characters qualify.
     private static func isWord(_ scalar: Unicode.Scalar?) -> Bool {
         guard let scalar, scalar.isASCII else {
             return false

@@ -1,17 +1,17 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A regular expression in the syntax of RE2, as `matches` uses it.
+/// A regular expression in RE2 syntax, for `matches`.
 ///
-/// Searching takes time in proportion to the text times the pattern, whatever both are: all ways through
-/// the pattern are walked at once, one character after the other, and nothing is ever tried again.
+/// A search takes time proportional to the text length times the pattern size. All paths through the pattern advance
+/// together, one character at a time, without backtracking.
 struct CELPattern: Sendable {
-    /// One way on, or a place where it splits.
+    /// An instruction of the compiled automaton.
     enum Instruction: Sendable {
         case character(Unicode.Scalar)
         case anyCharacter
         case set(CELScalarSet)
-        /// Goes on behind the next instruction and at the other one.
+        /// Continues both at the next instruction and at the given one.
         case split(Int)
         case jump(Int)
         case assert(Assertion)
@@ -28,7 +28,7 @@ struct CELPattern: Sendable {
         case noWordBoundary
     }
 
-    /// Why a text is no pattern.
+    /// A syntax error in a pattern.
     struct Problem: Error, Hashable, Sendable {
         /// Lower case, no full stop.
         let message: String
@@ -37,7 +37,7 @@ struct CELPattern: Sendable {
     }
 
     let instructions: [Instruction]
-    /// Whether a match can begin only where the text does.
+    /// Whether a match can begin only at the start of the text.
     let isAnchored: Bool
 
     init(_ text: String) throws(Problem) {
@@ -64,7 +64,7 @@ struct CELPattern: Sendable {
     }
 }
 
-/// What a pattern is made of.
+/// The syntax tree of a pattern.
 indirect enum CELPatternTree: Sendable {
     case empty
     case character(Unicode.Scalar)
@@ -73,10 +73,10 @@ indirect enum CELPatternTree: Sendable {
     case assertion(CELPattern.Assertion)
     case sequence([CELPatternTree])
     case choice([CELPatternTree])
-    /// At least `least` times; without a `most`, as often as possible.
+    /// At least `least` repetitions, with no upper bound if `most` is `nil`.
     case repetition(CELPatternTree, least: Int, most: Int?)
 
-    /// How many instructions it becomes, or more than any limit.
+    /// The number of compiled instructions, saturating above the limit.
     var size: Int {
         switch self {
         case .empty: return 0
@@ -106,7 +106,7 @@ indirect enum CELPatternTree: Sendable {
     }
 }
 
-/// Turns the tree into instructions, in Thompson's way.
+/// Compiles the tree to instructions with Thompson's construction.
 struct CELPatternCompiler {
     var instructions: [CELPattern.Instruction] = []
 
@@ -164,7 +164,7 @@ struct CELPatternCompiler {
         }
     }
 
-    /// A place that is filled in once its target is known.
+    /// Reserves an instruction to be patched once its target is known.
     private mutating func reserve() -> Int {
         self.instructions.append(.matched)
         return self.instructions.count - 1

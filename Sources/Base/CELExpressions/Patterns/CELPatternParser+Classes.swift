@@ -16,7 +16,7 @@ extension CELPatternParser {
 
     // MARK: Escapes
 
-    /// Outside of brackets; the backslash has been read.
+    /// Parses an escape outside brackets, after the backslash.
     mutating func parseEscape(from start: Int) throws(Problem) -> Tree {
         if let assertion = self.parseAssertion() {
             return .assertion(assertion)
@@ -128,7 +128,9 @@ extension CELPatternParser {
         return scalar
     }
 
-    /// `\0`, `\012`, `\101`; a single digit from 1 to 7 would refer back.
+    /// Parses an octal escape such as `\0`, `\012` or `\101`.
+    ///
+    /// A single digit from 1 to 7 would be a backreference.
     private mutating func parseOctal(
         _ first: Unicode.Scalar,
         from start: Int
@@ -151,11 +153,11 @@ extension CELPatternParser {
 
     // MARK: Brackets
 
-    /// The opening bracket has been read.
+    /// Parses a character class, after the opening bracket.
     mutating func parseSet(from start: Int) throws(Problem) -> CELScalarSet {
         let isNegated = self.accept("^")
         var items: [CELScalarSet.Item] = []
-        // A closing bracket in the first place stands for itself.
+        // A closing bracket in first position is a literal.
         while items.isEmpty || self.peek() != "]" {
             guard self.peek() != nil else {
                 throw self.problem("'[' is never closed", from: start, to: start + 1)

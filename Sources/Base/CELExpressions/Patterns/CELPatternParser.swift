@@ -1,14 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Reads the syntax of RE2.
+/// Parses RE2 syntax.
 ///
-/// What RE2 refuses because it cannot be searched in linear time (`\1`, `(?=…)`) is refused here too.
+/// Like RE2, it rejects constructs that cannot be matched in linear time, such as `\1` and `(?=…)`.
 struct CELPatternParser {
     typealias Problem = CELPattern.Problem
     typealias Tree = CELPatternTree
 
-    /// What `(?ims)` switches.
+    /// The flags that `(?ims)` sets.
     struct Flags {
         var foldsCase = false
         var isMultiline = false
@@ -121,13 +121,15 @@ struct CELPatternParser {
             throw self.problem("there is nothing to repeat", from: start)
         }
         parts.append(.repetition(last, least: bounds.least, most: bounds.most))
-        // `a**` is `a*` written by mistake more often than meant.
+        // `a**` is usually a typo for `a*`.
         if try self.parseBounds() != nil {
             throw self.problem("'\(self.text(from: start, to: self.position))' repeats a repetition", from: start)
         }
     }
 
-    /// `*`, `+`, `?`, `{2}`, `{2,}`, `{2,5}`, with a `?` behind it that changes nothing here.
+    /// Parses `*`, `+`, `?`, `{2}`, `{2,}` or `{2,5}`.
+    ///
+    /// A following `?` is accepted and has no effect.
     private mutating func parseBounds() throws(Problem) -> (least: Int, most: Int?)? {
         let start = self.position
         var bounds: (least: Int, most: Int?)
@@ -155,7 +157,9 @@ struct CELPatternParser {
         return bounds
     }
 
-    /// A `{` that begins no count is a character like any other.
+    /// Parses a repetition count.
+    ///
+    /// A `{` that does not begin a count is a literal.
     private mutating func parseCounts() -> (least: Int, most: Int?)? {
         let start = self.position
         guard self.accept("{"), let least = self.parseNumber() else {
@@ -186,7 +190,7 @@ struct CELPatternParser {
 
     // MARK: Atoms
 
-    /// `nil` for what only changes flags.
+    /// Returns `nil` for a group that only sets flags.
     private mutating func parseAtom() throws(Problem) -> Tree? {
         let start = self.position
         let scalar = self.scalars[start]
@@ -257,7 +261,7 @@ struct CELPatternParser {
         }
     }
 
-    /// `true` for `(?i)`, which is over already.
+    /// Returns `true` if the group ends with its flags, as in `(?i)`.
     private mutating func parseFlags(from start: Int) throws(Problem) -> Bool {
         var isOn = true
         var changed = self.flags

@@ -21,13 +21,14 @@ struct CELScalarSet: Sendable {
 
     var items: [Item]
     var isNegated = false
-    /// Whether upper and lower case are one.
+    /// Whether matching is case-insensitive.
     var foldsCase = false
 
     func contains(_ scalar: Unicode.Scalar) -> Bool {
         let variants = self.foldsCase ? CELCaseFolding.variants(of: scalar) : []
         let isThere = self.items.contains { item in
-            // What is folded is the class that is named: outside of it is what has no variant in it either.
+            // Apply case folding before negation: a character is outside the class only if none of its variants is
+            // inside.
             (item.names(scalar) || variants.contains { item.names($0) }) != item.isNegated
         }
         return isThere != self.isNegated
@@ -53,7 +54,7 @@ extension CELScalarSet.Item {
 }
 
 extension CELScalarSet.Category {
-    /// `nil` for what is no general category.
+    /// Fails if `name` is not a general category.
     init?(named name: String) {
         if name == "Any" {
             self = .any

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The scripts of Unicode that patterns can name, as `\p{Greek}`: those that people are likely to ask for.
+/// The commonly used Unicode scripts that patterns can name, as in `\p{Greek}`.
 enum CELScripts {
     static let ranges: [String: [ClosedRange<UInt32>]] = [
         "Arabic": [

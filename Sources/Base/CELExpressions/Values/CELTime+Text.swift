@@ -4,9 +4,9 @@
 import RunVocabulary
 
 extension CELDuration {
-    /// Reads `1h30m`, `-1.5s`, `20ms`, `1d`: decimal numbers with a unit, biggest first or not.
+    /// Parses a duration such as `1h30m`, `-1.5s`, `20ms` or `1d`, with the units in any order.
     ///
-    /// Units are `d`, `h`, `m`, `s`, `ms`, `us` (or `µs`) and `ns`; `0` needs none. Digits finer than a
+    /// The units are `d`, `h`, `m`, `s`, `ms`, `us` (or `µs`) and `ns`. `0` needs no unit. Digits finer than a
     /// nanosecond are dropped.
     package init?(parsing text: String) {
         var scanner = ByteScanner(text)
@@ -21,7 +21,7 @@ extension CELDuration {
         guard !scanner.isAtEnd else {
             return nil
         }
-        // Negative throughout, because the lowest number has no positive counterpart.
+        // Accumulate a negative total, because the minimum integer has no positive counterpart.
         var total: Int64 = 0
         while !scanner.isAtEnd {
             let whole = scanner.digits()
@@ -68,7 +68,7 @@ extension CELDuration {
         return overflowedAgain ? nil : sum
     }
 
-    /// For people: `1m30s`, `2h`, `250ms`, `1.5s`.
+    /// A human-readable form, such as `1m30s`, `2h`, `250ms` or `1.5s`.
     package var text: String {
         if self.nanoseconds == 0 {
             return "0s"
@@ -92,7 +92,7 @@ extension CELDuration {
         return result
     }
 
-    /// What CEL's `string()` gives: seconds, such as `90s` or `-1.5s`.
+    /// The result of CEL's `string()`, in seconds, such as `90s` or `-1.5s`.
     package var secondsText: String {
         (self.nanoseconds < 0 ? "-" : "") + Decimal.text(self.nanoseconds.magnitude, digits: 9) + "s"
     }
@@ -146,9 +146,9 @@ extension CELTimestamp {
     }
 }
 
-/// The offset of a time zone in seconds: `UTC` or a fixed `+01:00`, `-02:30`, `01:00`.
+/// Returns the offset in seconds of `UTC` or of a fixed zone such as `+01:00`, `-02:30` or `01:00`.
 ///
-/// Zones by name need a database, which is the host's; see ``CELHostFunctions``.
+/// Named zones need the host's database; see ``CELHostFunctions``.
 func zoneOffset(named name: String) -> Int64? {
     if name == "UTC" || name == "Z" {
         return 0
@@ -209,7 +209,7 @@ private struct ByteScanner {
         return Array(run)
     }
 
-    /// Exactly that many digits.
+    /// Reads exactly `count` digits.
     mutating func number(digits count: Int) -> Int64? {
         let run = self.bytes.prefix(count)
         guard run.count == count, run.allSatisfy({ (48...57).contains($0) }) else {
@@ -232,7 +232,7 @@ private struct ByteScanner {
         return (hours * 3_600 + minutes * 60) * (isNegative ? -1 : 1)
     }
 
-    /// In nanoseconds.
+    /// Reads a duration unit and returns its length in nanoseconds.
     mutating func durationUnit() -> Int64? {
         let run = self.bytes.prefix { !(48...57).contains($0) && $0 != UInt8(ascii: ".") }
         self.bytes.removeFirst(run.count)

@@ -1,10 +1,10 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a value is not known.
+/// The reasons that a value is unknown.
 ///
-/// Reasons are sentences for an operator, such as `zk2 was not observed: timed out`. They are sorted
-/// and bounded, so merging in any order gives the same result.
+/// Reasons are sentences for an operator, such as `zk2 was not observed: timed out`. They are sorted and bounded, so
+/// merging in any order gives the same result.
 package struct CELUnknown: Hashable, Sendable {
     /// Sorted, without duplicates, at most ``CELLimits/unknownReasons``.
     package private(set) var reasons: [String]
@@ -35,9 +35,9 @@ package struct CELUnknown: Hashable, Sendable {
         left?.merged(with: right) ?? right
     }
 
-    /// Both are sorted, so each reason of the other one has its place found, and what has none left is only remembered as missing.
+    /// Inserts the other value's reasons in sorted order, and sets `isTruncated` for those that exceed the limit.
     ///
-    /// With a thousand unknown nodes in a list nearly all of them are of this kind, and nothing is copied for them.
+    /// With a thousand unknown nodes nearly all reasons exceed the limit, and they are not copied.
     package mutating func merge(_ other: CELUnknown) {
         self.isTruncated = self.isTruncated || other.isTruncated
         for reason in other.reasons {
@@ -65,9 +65,9 @@ extension CELUnknown: CustomStringConvertible {
     }
 }
 
-/// A list of which some elements may or may not be part.
+/// A list in which the membership of some elements is uncertain.
 ///
-/// `filter` makes one when its predicate is unknown for an element. Order is kept.
+/// `filter` produces one when its predicate is unknown for an element. Order is preserved.
 package struct CELPartialList: Hashable, Sendable {
     package struct Element: Hashable, Sendable {
         package let value: CELValue
@@ -81,7 +81,7 @@ package struct CELPartialList: Hashable, Sendable {
     }
 
     package let elements: [Element]
-    /// Why the doubtful elements are doubtful.
+    /// The reason that some elements are uncertain.
     package let unknown: CELUnknown
 
     package init(_ elements: [Element], unknown: CELUnknown) {
@@ -100,9 +100,10 @@ package struct CELPartialList: Hashable, Sendable {
     }
 }
 
-/// An integer between two bounds, both possible.
+/// An integer between two inclusive bounds.
 ///
-/// `size` of a partial list is one. A comparison with it is known only if both ends agree.
+/// The `size` of a partial list is an interval. A comparison with an interval is known only if both bounds give the
+/// same result.
 package struct CELInterval: Hashable, Sendable {
     package let lowest: Int64
     package let highest: Int64
@@ -128,7 +129,9 @@ extension CELValue {
             ? .list(elements.map(\.value)) : .partialList(CELPartialList(elements, unknown: unknown))
     }
 
-    /// Why this value is not fully known, or `nil` if it is (its elements and fields may still be unknown).
+    /// The reason that this value is uncertain, or `nil` if it is known.
+    ///
+    /// The elements and fields of a known value may still be unknown.
     package var uncertainty: CELUnknown? {
         switch self {
         case .unknown(let unknown): unknown

@@ -2,13 +2,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension CELValue {
-    /// How deep `text` and `cel` look into lists, maps and records.
+    /// The maximum depth to which `text` and `cel` print lists, maps and records.
     private static let textDepth = 16
 
-    /// For people: interpolation into messages and commands.
+    /// The human-readable form, for interpolation into messages and commands.
     ///
-    /// A string is itself, a record with an identity is that identity, a duration is `1m30s`, a timestamp
-    /// is RFC 3339.
+    /// A string prints as itself, a record with an identity as that identity, a duration like `1m30s`, and a timestamp
+    /// in RFC 3339.
     package var text: String {
         self.text(depth: 0)
     }
@@ -48,7 +48,7 @@ extension CELValue {
         }
     }
 
-    /// For debugging: the way the value would be written in an expression, where it can be written.
+    /// The value in CEL syntax where possible, for debugging.
     package var cel: String {
         self.cel(depth: 0)
     }
@@ -82,7 +82,7 @@ extension CELValue {
         }
     }
 
-    /// The fewest digits that read back as the same number, without a trailing `.0`.
+    /// Returns the shortest round-trip form, without a trailing `.0`.
     static func shortest(_ value: Double) -> String {
         if value.isNaN {
             return "NaN"

@@ -3,8 +3,8 @@
 
 /// A value of the Common Expression Language.
 ///
-/// Swift's `==` compares representations: `.int(1)` and `.uint(1)` differ, and so do two observations
-/// of one node. What an expression calls equal is ``equals(_:)``.
+/// Swift's `==` compares representations: `.int(1)` and `.uint(1)` differ, and so do two observations of one node. Use
+/// ``equals(_:)`` for CEL equality.
 package enum CELValue: Hashable, Sendable {
     case null
     case bool(Bool)
@@ -22,7 +22,7 @@ package enum CELValue: Hashable, Sendable {
     case type(String)
     /// A value that may be absent: `optional.of(1)`, `optional.none()`.
     indirect case optional(CELValue?)
-    /// Not known, and why.
+    /// An unknown value, with the reasons.
     case unknown(CELUnknown)
     /// A list with doubtful elements.
     indirect case partialList(CELPartialList)
@@ -30,18 +30,18 @@ package enum CELValue: Hashable, Sendable {
     indirect case interval(CELInterval)
 }
 
-/// Works out the fields of a record when they are asked for: of a node with twenty fields an expression reads one or two.
+/// Computes a record's fields on demand, because an expression usually reads only one or two of a node's twenty fields.
 package protocol CELFieldSource: AnyObject, Sendable {
-    /// Each once.
+    /// The field names, without duplicates.
     var names: [String] { get }
-    /// The value of a field, always the same; nothing for a name that is not among ``names``.
+    /// Returns the value of a field, which must never change, or `nil` if the name is not in ``names``.
     func value(of field: String) -> CELValue?
 }
 
-/// A set of named fields, such as a node or a probe's result.
+/// A set of named fields, such as a node or a probe result.
 ///
-/// With an identity, a record stands for a thing, and an expression calls two of them equal when type
-/// and identity agree: a node observed at two times is one node. Without one, it is equal field by field.
+/// Records with an identity are equal in CEL if their types and identities match, so two observations of one node are
+/// equal. Other records are compared field by field.
 package struct CELRecord: Hashable, Sendable {
     package struct Field: Hashable, Sendable {
         package let name: String
@@ -74,7 +74,9 @@ package struct CELRecord: Hashable, Sendable {
 
     private let storage: Storage
 
-    /// A name must not be given twice.
+    /// Creates a record.
+    ///
+    /// Field names must be unique.
     package init(_ typeName: String, identity: String? = nil, fields: [Field]) {
         let sorted = fields.sorted { $0.name < $1.name }
         for (field, next) in zip(sorted, sorted.dropFirst()) {
@@ -89,7 +91,7 @@ package struct CELRecord: Hashable, Sendable {
 
     package var typeName: String { self.storage.typeName }
     package var identity: String? { self.storage.identity }
-    /// What works out its fields, where they are worked out when they are asked for.
+    /// The source of the fields, if they are computed on demand.
     package var source: (any CELFieldSource)? {
         if case .source(let source) = self.storage.contents { source } else { nil }
     }
@@ -112,7 +114,7 @@ package struct CELRecord: Hashable, Sendable {
     private static func value(of name: String, in fields: [Field]) -> CELValue? {
         var low = 0
         var high = fields.count
-        // Comparing for equality is cheaper than ordering; only wide records are worth halving first.
+        // Equality is cheaper than ordering, so use binary search only for wide records.
         while high - low > 16 {
             let middle = (low + high) / 2
             if fields[middle].name <= name {
@@ -184,7 +186,9 @@ package struct CELMap: Hashable, Sendable {
         }
     }
 
-    /// For string keys, of which the last one wins.
+    /// Creates a map with string keys.
+    ///
+    /// The last duplicate wins.
     package init(strings: [(String, CELValue)]) {
         var entries: [Entry] = []
         let numbered = strings.enumerated().sorted { left, right in
@@ -226,7 +230,9 @@ package struct CELMap: Hashable, Sendable {
         self[.string(key)]
     }
 
-    /// A double finds the integer that it is exactly; where doubles are coarser than integers, comparing is not enough.
+    /// Converts a double key to the integer that it equals exactly.
+    ///
+    /// Comparison alone is not enough where doubles are coarser than integers.
     private static func exact(_ key: CELValue) -> CELValue? {
         guard case .double(let value) = key else {
             return key
@@ -237,7 +243,9 @@ package struct CELMap: Hashable, Sendable {
         return value >= 0x1p63 && value < 0x1p64 ? .uint(UInt64(value)) : nil
     }
 
-    /// Booleans before numbers before strings; `nil` for what can never be a key.
+    /// Orders Booleans before numbers before strings.
+    ///
+    /// Returns `nil` for a value that cannot be a key.
     private static func order(_ left: CELValue, _ right: CELValue) -> CELOrder? {
         func rank(_ value: CELValue) -> Int? {
             switch value {

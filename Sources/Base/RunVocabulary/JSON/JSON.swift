@@ -1,19 +1,23 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A JSON value that keeps what matters to a journal: the order of members, and whole numbers as such.
+/// A JSON value that preserves member order and distinguishes integers from doubles.
 ///
-/// Two objects with the same members in another order are different values; compare ``canonical()`` forms
-/// where order must not matter. `1` and `1.0` are different values too, and stay different through text.
+/// Objects with the same members in a different order are unequal, so compare ``canonical()`` forms if order must not
+/// matter. `1` and `1.0` are also unequal, and stay distinct when encoded.
 package enum JSON: Hashable, Sendable {
     case null
     case bool(Bool)
     case int(Int64)
-    /// Numbers that JSON cannot say are written as the strings `NaN`, `Infinity` and `-Infinity`.
+    /// A double.
+    ///
+    /// Values that JSON cannot represent are written as the strings `NaN`, `Infinity` and `-Infinity`.
     case double(Double)
     case string(String)
     case array([JSON])
-    /// Member names must be distinct; the parser and the encoder see to it.
+    /// An object.
+    ///
+    /// Member names must be unique, which the parser and the encoder guarantee.
     case object([JSONMember])
 }
 
@@ -31,9 +35,9 @@ package struct JSONMember: Hashable, Sendable {
 // MARK: Reading
 
 extension JSON {
-    /// The member's value; nil for any other name and for anything but an object.
+    /// Returns a member's value, or `nil` if it is absent or this is not an object.
     ///
-    /// Members are looked through in order: fine for records, too slow to treat a big object as a table.
+    /// The search is linear, which suits records but is too slow for using a large object as a table.
     package subscript(_ name: String) -> JSON? {
         guard case .object(let members) = self else { return nil }
         return members.first { $0.name == name }?.value
@@ -76,7 +80,7 @@ extension JSON {
         if case .object(let value) = self { value } else { nil }
     }
 
-    /// What kind of value this is, for a message: `a string`, `an object`.
+    /// The kind of this value for use in a message, such as `a string` or `an object`.
     package var kindName: String {
         switch self {
         case .null: "null"
@@ -105,8 +109,8 @@ extension JSON {
         }
     }
 
-    /// The one spelling of this value, which digests are taken of: members sorted by the bytes of their
-    /// names, no white space, the shortest digits that read back as the same number.
+    /// The canonical encoding that digests use: members sorted by the bytes of their names, no white space, and
+    /// shortest round-trip numbers.
     package var canonicalBytes: [UInt8] { self.canonical().bytes }
 
     /// Text on one line, members in their own order.
@@ -118,7 +122,7 @@ extension JSON {
 
     package var text: String { String(decoding: self.bytes, as: UTF8.self) }
 
-    /// Text for people: two spaces a level, one member or element a line, no newline at the end.
+    /// Indented text with two spaces per level, one member or element per line, and no final newline.
     package var prettyText: String {
         var writer = JSONWriter(isPretty: true)
         writer.value(self)

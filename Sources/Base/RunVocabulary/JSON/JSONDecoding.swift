@@ -10,7 +10,7 @@ package enum JSONDecoding {
         try JSONTreeDecoder(json: json, path: nil).decode(type)
     }
 
-    /// What went wrong and where: `steps[3].timeout: expected a string, found a number`.
+    /// Describes a decoding error with its path, as in `steps[3].timeout: expected a string, found a number`.
     package static func message(for error: any Error) -> String {
         guard let error = error as? DecodingError else { return "\(error)" }
         let context: DecodingError.Context
@@ -100,7 +100,7 @@ private struct JSONTreeDecoder: Decoder {
             }
             return result
         case .string(let text):
-            // Only what the encoder had to write as a string: beyond 63 bits.
+            // Accept a string only for values beyond 63 bits, which the encoder has to write as strings.
             guard let value = Value(text), Int64(exactly: value) == nil, String(value) == text else { fallthrough }
             return value
         default:
@@ -130,7 +130,7 @@ private struct JSONTreeDecoder: Decoder {
 private struct JSONKeyedDecoder<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let members: [JSONMember]
     let path: JSONCodingPath?
-    /// Where each name is, once there are too many members to look through.
+    /// An index by name, built only for objects that are too large for linear search.
     private let index: [String: Int]
 
     private static var smallObject: Int { 12 }
@@ -291,7 +291,7 @@ private struct JSONSingleDecoder: SingleValueDecodingContainer {
 // MARK: JSON itself
 
 extension JSON: Codable {
-    /// Any decoder will do; ``JSONDecoding`` takes a shorter way.
+    /// Decodes from any decoder, with a shortcut for ``JSONDecoding``.
     package init(from decoder: any Decoder) throws {
         if let decoder = decoder as? JSONTreeDecoder {
             self = decoder.json

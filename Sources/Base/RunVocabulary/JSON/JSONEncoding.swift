@@ -14,7 +14,7 @@ package enum JSONEncoding {
     }
 }
 
-/// The way from the root to the value being coded; built only where it branches.
+/// The coding path from the root to a value, allocated only for containers.
 final class JSONCodingPath {
     let key: any CodingKey
     let parent: JSONCodingPath?
@@ -66,7 +66,7 @@ extension Dictionary: Unordered {
         case .object(let members):
             return .object(members.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) })
         case .array(let elements):
-            // Keys that are no strings: the standard library writes key, value, key, value.
+            // For non-string keys, the standard library encodes alternating keys and values.
             let pairs = stride(from: 0, to: elements.count - 1, by: 2).map { (elements[$0], elements[$0 + 1]) }
             return .array(pairs.sorted { precedes($0.0, $1.0) }.flatMap { [$0.0, $0.1] })
         default:

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Why a text is not JSON that we accept, and at which byte.
+/// A JSON syntax error and its byte offset.
 package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What is wrong, in words that need no context: `this member name is used twice`.
+    /// A self-contained description, such as `this member name is used twice`.
     package var message: String
     /// Bytes from the start of the text.
     package var offset: Int
@@ -16,7 +16,7 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String { "invalid JSON at byte \(self.offset): \(self.message)" }
 }
 
-/// How much JSON a stranger may send.
+/// Limits for untrusted JSON.
 package struct JSONLimits: Hashable, Sendable {
     package var bytes: Int
     package var depth: Int
@@ -28,10 +28,10 @@ package struct JSONLimits: Hashable, Sendable {
 }
 
 extension JSON {
-    /// Reads exactly one value.
+    /// Parses exactly one value.
     ///
-    /// Strict where others guess: member names used twice, lone surrogates, invalid UTF-8, and numbers that
-    /// no double holds are errors. A whole number beyond 64 bits becomes a double.
+    /// The parser is strict: duplicate member names, lone surrogates, invalid UTF-8 and numbers outside the range of a
+    /// double are errors. An integer beyond 64 bits becomes a double.
     package init(parsing bytes: [UInt8], limits: JSONLimits = JSONLimits()) throws(JSONError) {
         guard bytes.count <= limits.bytes else {
             throw JSONError("longer than \(limits.bytes) bytes", at: limits.bytes)

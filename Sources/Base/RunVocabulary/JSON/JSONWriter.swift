@@ -11,9 +11,8 @@
 /// writer.endObject()
 /// ```
 ///
-/// The journal writes every event with it, so it checks nothing: begins and ends must match, and every
-/// value in an object must follow a key. Strings are always escaped the same way, so equal values have
-/// equal bytes.
+/// The journal uses it for every event, so it performs no validation: begin and end calls must match, and every value
+/// in an object must follow a key. Strings are always escaped the same way, so equal values have equal bytes.
 package struct JSONWriter: Sendable {
     package private(set) var bytes: [UInt8] = []
     private var needsComma = false
@@ -27,7 +26,7 @@ package struct JSONWriter: Sendable {
 
     package var text: String { String(decoding: self.bytes, as: UTF8.self) }
 
-    /// Starts again and keeps the memory.
+    /// Clears the output and keeps its capacity.
     package mutating func removeAll() {
         self.bytes.removeAll(keepingCapacity: true)
         self.needsComma = false
@@ -79,7 +78,7 @@ extension JSONWriter {
 
     private mutating func end(_ bracket: UInt8) {
         self.depth -= 1
-        // Without a value since the opening bracket there is nothing to put on lines of its own.
+        // An empty container stays on one line.
         if self.isPretty, self.needsComma {
             self.breakLine()
         }
@@ -221,7 +220,7 @@ extension JSONWriter {
 
     private mutating func append(_ text: String) {
         self.bytes.append(0x22)
-        // Native strings, which all of ours are, lend their bytes; others are copied first.
+        // Native strings expose their bytes directly. Others must be copied first.
         let isLent: Void? = text.utf8.withContiguousStorageIfAvailable { self.append(escaping: $0) }
         if isLent == nil {
             Array(text.utf8).withUnsafeBufferPointer { self.append(escaping: $0) }

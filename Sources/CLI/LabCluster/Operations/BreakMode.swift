@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The ways in which the practice cluster can be broken.
+/// The faults that can be injected into the lab.
 package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
     case member
     case quorum
@@ -15,7 +15,7 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
     case cascade
     case consumer
 
-    /// What it does, for a list of modes.
+    /// A description for the list of modes.
     package var summary: String {
         switch self {
         case .member: "kills one member; the quorum remains"
@@ -32,7 +32,7 @@ package enum BreakMode: String, Hashable, Sendable, CaseIterable, Codable {
         }
     }
 
-    /// How many members or brokers it takes, when the caller names none.
+    /// Returns the number of members or brokers to break if the caller names none.
     func victims(of count: Int) -> Int {
         switch self {
         case .member, .hang, .disk, .tornLog, .broker, .consumer: 1

@@ -6,14 +6,14 @@ internal import Glibc
 internal import ProbeZooKeeper
 
 extension LabCluster {
-    /// How long a killed process may take to be gone, and a stopped one to stand still.
+    /// The time allowed for a process to exit after a kill, or to freeze after a stop signal.
     static let signalPatience: Duration = .seconds(30)
 
-    /// Breaks the cluster in one way, now, and remembers it.
+    /// Injects one fault and records it with the timestamp `moment`.
     ///
-    /// Whoever is broken already is broken again: killing the dead does nothing and is recorded as that. Unless members
-    /// (for ``BreakMode/broker`` brokers) are named, those with the highest numbers are taken, and for ``BreakMode/hang``
-    /// the leader. `moment` is the time stamp that is remembered.
+    /// Breaking a broken host is allowed: killing a dead process does nothing and is recorded as such. If no members
+    /// (or brokers, for ``BreakMode/broker``) are named, those with the highest numbers are chosen, or the leader for
+    /// ``BreakMode/hang``.
     @discardableResult
     package func breakNow(
         _ mode: BreakMode,

@@ -6,15 +6,16 @@ internal import Glibc
 extension LabCluster {
     /// How long processes may take to end by themselves before they are killed.
     static let downGrace: Duration = .seconds(2)
-    /// How long a killed process may take to be gone; a large one on a busy machine takes a while to be torn down.
+    /// The time allowed for a killed process to exit.
+    ///
+    /// A large process on a busy machine can take a while.
     static let killPatience: Duration = .seconds(10)
-    /// A process can start another between our look and our signal; so many looks are enough for that.
+    /// The number of kill rounds, because a process can fork between listing and signalling.
     static let downRounds = 5
 
-    /// Ends every process of the lab and removes its folder.
+    /// Stops every process of the lab, removes its directory, and returns whether there was a lab.
     ///
-    /// Fine to repeat: without a folder there is nothing to do. A folder that is not a lab is left alone.
-    /// The answer is whether there was a lab.
+    /// It is idempotent. A directory that is not a lab is left alone.
     @discardableResult
     package static func down(
         folder: String = LabOptions.defaultFolder,
@@ -60,7 +61,7 @@ extension LabCluster {
                 for name in Files.names(in: layout.hosts) {
                     ProcessIdentity(pidFile: layout.host(name).pidFile(.kafka))?.send(SIGKILL)
                 }
-                // The frozen ones wake up to their own end.
+                // Resume frozen processes, so that they can handle the signal.
                 for identity in identities {
                     identity.send(SIGTERM)
                     identity.send(SIGCONT)
@@ -103,7 +104,9 @@ extension LabCluster {
 }
 
 extension Layout {
-    /// What the lab wrote down about its processes; some of them may be gone.
+    /// The processes that the lab has recorded.
+    ///
+    /// Some may have exited.
     var recordedProcesses: [ProcessIdentity] {
         Files.names(in: self.hosts).flatMap { self.host($0).recordedProcesses }
     }

@@ -6,11 +6,11 @@ internal import Glibc
 internal import ProbeZooKeeper
 
 extension LabCluster {
-    /// Undoes whatever was broken, in the order that keeps the data.
+    /// Repairs all injected faults, in an order that preserves the data.
     ///
-    /// This is the plain restore for tests and for practising again, not a runbook. Frozen processes go on; members that
-    /// hold data start first; then those without, emptied of whatever is spoiled, one by one. A tree that is lost on all
-    /// members cannot be healed: that ends at the limit, with an error that says so.
+    /// This is a plain reset for tests and exercises, not a runbook. Frozen processes are resumed, and members with
+    /// data start first. The others are then wiped and started one by one. If all members have lost the data, healing
+    /// times out with an error that says so.
     @discardableResult
     package func heal(
         within limit: Duration = .seconds(120),
@@ -21,16 +21,16 @@ extension LabCluster {
         let (holders, others) = try await self.split(down)
         try await self.require(.zookeeper, "start", on: holders)
         acts += holders.map { "started \($0.name)" }
-        // Whoever holds data is up and takes part in the election before anybody empty can.
+        // Members with data must join the election before any empty member can.
         try await self.waitUntilAnswering(self.members.filter { !others.contains($0) }, within: limit)
         for (index, member) in others.enumerated() {
-            // What is left is no good: spoiled snapshots, or epochs of -1 from a start as an empty member.
+            // The remaining files are useless: corrupt snapshots, or epochs of -1 from a start as an empty member.
             acts.append(try self.disk(of: member).wipe())
             try self.markNewDisk(of: member)
             try await self.require(.zookeeper, "start", on: member.name)
             acts.append("started \(member.name) to copy the others' data")
-            // As long as the empty ones are fewer than a majority, every quorum has a holder of the data in it. So the
-            // ones beyond that wait until there is a quorum, which then decides for them.
+            // While the empty members are a minority, every quorum includes a member with data. Further empty members
+            // must wait until a quorum has formed.
             if self.members.count - others.count + index + 1 >= self.record.majority {
                 try await self.waitUntilAnswering([member], serving: true, within: limit)
             }
@@ -95,10 +95,10 @@ extension LabCluster {
         }
     }
 
-    /// Ends an SSH server whose queue a cut has filled, so that it is started anew.
+    /// Stops an SSH server whose listen queue was filled by a network cut, so that it is restarted.
     ///
-    /// Each of those connections, which nobody waits for, would cost it a fork. The logins that it serves live on without
-    /// it, and are written down because nothing else would tell that they belong to the lab.
+    /// Each abandoned connection in the queue would cost it a fork. Its existing logins survive it, and are recorded
+    /// because nothing else would identify them as part of the lab.
     private func replaceListener(
         _ listener: ProcessIdentity,
         of folder: HostLayout,
@@ -113,7 +113,7 @@ extension LabCluster {
         }
     }
 
-    /// Those whose files are good for a start, and those that have to get the data from others.
+    /// Separates the members whose files are usable from those that must get the data from others.
     private func split(
         _ hosts: [LabRecord.Host]
     ) async throws(LabError) -> (holders: [LabRecord.Host], others: [LabRecord.Host]) {
@@ -130,7 +130,7 @@ extension LabCluster {
         return (holders, others)
     }
 
-    /// A member that must not create its database by itself is told that it may, this once.
+    /// Allows a member with autocreate disabled to create its database once.
     private func markNewDisk(of member: LabRecord.Host) throws(LabError) {
         guard self.record.createsMissingDatabase == false else {
             return
@@ -138,7 +138,7 @@ extension LabCluster {
         try Files.write("\(self.disk(of: member).logFolder)/initialize", "")
     }
 
-    /// Waits until each member says something, if only that it has no quorum; or until it serves.
+    /// Waits until each member answers, even without a quorum, or with `serving` until it serves.
     func waitUntilAnswering(
         _ hosts: [LabRecord.Host],
         serving: Bool = false,

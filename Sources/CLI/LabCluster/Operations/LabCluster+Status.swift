@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension LabCluster {
-    /// Looks at every process, port and disk, and reads the znodes through a session on each member that serves.
+    /// Checks every process, port and disk, and reads the znodes through a session on each serving member.
     ///
-    /// Takes as long as the slowest member, at most some seconds when one does not answer. Each session is a write of its
-    /// own, so that looking moves the zxid. Looking at the disks takes longest, and the verdict does not need it.
+    /// It takes as long as the slowest member, at most a few seconds if one does not answer. Opening a session is a
+    /// write, so it advances the zxid. The disk checks are the slowest, and the verdict does not need them.
     package func status(includingDisks: Bool = true) async throws(LabError) -> LabStatus {
         let expected = self.record.expectedTree
         let members = try await Concurrently.map(self.members) { (member) async throws(LabError) in
@@ -32,7 +32,7 @@ extension LabCluster {
     ) async throws(LabError) -> LabStatus.Member {
         let client = self.client(of: member)
         let answer = await client.ask()
-        // A member that cannot be read is a fact to show, not a reason to stop looking.
+        // An unreadable member is part of the status, not an error.
         var tree = answer.isServing ? try? await client.readTree() : nil
         if self.record.setup.isReal {
             // Real brokers change their znodes all the time, so only the lab's own can be compared.

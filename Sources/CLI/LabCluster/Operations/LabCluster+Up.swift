@@ -5,10 +5,10 @@ internal import Foundation
 internal import Glibc
 
 extension LabCluster {
-    /// Builds a cluster and returns when it serves its znodes.
+    /// Builds a lab and returns once it serves its znodes.
     ///
-    /// What was begun is taken down again when anything fails, and when the task is cancelled. `progress` is told one
-    /// line for each thing that was reached.
+    /// On failure or cancellation, everything that was started is removed. `progress` receives one line for each
+    /// milestone.
     package static func up(
         _ options: LabOptions,
         progress: @escaping @Sendable (String) -> Void = { _ in }
@@ -69,8 +69,8 @@ extension LabCluster {
         let engine = EngineConfiguration(layout: layout, record: record, unixUser: UnixUser.current.name)
         try Files.write(layout.configuration, engine.text)
         progress("started \(record.brokers.count) brokers; the configuration is \(layout.configuration)")
-        // A write is done when a majority has it. The others have it a moment later, and a member that is broken off
-        // before that moment would be a survivor without the last znodes.
+        // A write completes once a majority has it. Wait for the other members too, or a fault injected right away
+        // could leave a survivor without the last znodes.
         let complete = try LabCluster(layout: layout, record: record)
         try await complete.waitUntilHealthy(within: options.startTimeout)
         return complete
@@ -122,7 +122,7 @@ extension LabCluster {
 
     /// Starts ZooKeeper and the SSH servers, and returns the record with the public host keys.
     ///
-    /// The slow part is three Java machines that start; everything else happens meanwhile.
+    /// Starting the JVMs is the slow part, so everything else runs concurrently with it.
     private func startHosts(_ programs: Programs) async throws(LabError) -> LabRecord {
         async let zooKeepers: Void = self.require(.zookeeper, "start", on: self.record.members)
         do {
@@ -137,7 +137,7 @@ extension LabCluster {
     /// Makes all keys, starts all SSH servers, and returns the record with the public host keys.
     private func startSSH(_ programs: Programs) async throws(LabError) -> LabRecord {
         if UnixUser.current.isRoot {
-            // Where sshd confines the part of itself that speaks to strangers; Debian makes it at boot.
+            // This is sshd's privilege separation directory, which Debian normally creates at boot.
             mkdir("/run/sshd", 0o755)
         }
         let keys =
@@ -171,10 +171,9 @@ extension LabCluster {
         return host
     }
 
-    /// Writes the znodes through the leader, and returns who that was.
+    /// Writes the znodes through the leader, and returns that leader.
     ///
-    /// On a busy machine the members may lose sight of each other and choose another leader in the middle of it: then what is there already is
-    /// left as it is.
+    /// On a busy machine the leader may change meanwhile. The znodes that already exist are then kept.
     private func write(
         _ tree: ZnodeTree,
         within limit: Duration
@@ -200,7 +199,7 @@ extension LabCluster {
 }
 
 extension HostConfiguration {
-    /// Makes each host's folders and everything in them that needs no key.
+    /// Creates each host's directories and all files that need no key.
     fileprivate func writeHosts() throws(LabError) {
         try Files.makeFolder(self.layout.hosts)
         try Files.makeFolder(self.layout.serviceFolder)
@@ -219,7 +218,7 @@ extension HostConfiguration {
             try Files.makeFolder(logs)
             try Files.write("\(folder.data)/myid", "\(member.number)\n")
             if self.options.createsMissingDatabase == false {
-                // The members of a new ensemble have to be told that an empty disk is right, this once.
+                // This marker lets the members of a new ensemble start once with an empty disk.
                 try Files.write("\(logs)/initialize", "")
             }
             try Files.write(folder.zooKeeperConfiguration, self.zooKeeper(for: member))

@@ -5,14 +5,14 @@ internal import Foundation
 internal import ProbeZooKeeper
 
 extension LabStatus {
-    /// The same as ``text``, for programs: one object, keys in order, a newline at the end.
+    /// The status as one JSON object with sorted keys and a final newline.
     package var json: String {
         let report = Report(self)
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         encoder.keyEncodingStrategy = .convertToSnakeCase
         encoder.dateEncodingStrategy = .iso8601
-        // Only strings, numbers and dates are in it, and those can always be encoded.
+        // Encoding cannot fail, because the report contains only strings, numbers and dates.
         let bytes = (try? encoder.encode(report)) ?? Data()
         return String(decoding: bytes, as: UTF8.self) + "\n"
     }

@@ -67,7 +67,7 @@ extension LabStatus {
             guard self.serving.count >= self.majority else {
                 return "quorum lost: \(serving), \(self.majority) needed"
             }
-            // Members that still say that they serve count for nothing without one who leads them, or if nobody can read there.
+            // Members that still claim to serve do not count without a leader, or if reads fail.
             switch self.leaders.count {
             case 0: return "quorum lost: \(serving), and there is no leader"
             case 1: return "quorum lost: \(serving), and too few of them can be read"
@@ -132,7 +132,7 @@ extension ZooKeeperDiskState {
         return self.verdict.word + epoch + zxid
     }
 
-    /// What a person should know besides.
+    /// Additional remarks for the user.
     var remarks: [String] { self.verdict.reasons + self.notes }
 }
 

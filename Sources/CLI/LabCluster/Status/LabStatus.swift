@@ -3,7 +3,7 @@
 
 package import ProbeZooKeeper
 
-/// How the practice cluster is, member by member.
+/// The status of the lab, by member.
 package struct LabStatus: Hashable, Sendable {
     package struct Member: Hashable, Sendable {
         package var name: String
@@ -11,13 +11,13 @@ package struct LabStatus: Hashable, Sendable {
         package var zooKeeper: ProcessState
         package var sshd: ProcessState
         package var answer: MemberAnswer
-        /// What a session on this member read; `nil` when it could not be read.
+        /// The data that a session on this member read, or `nil` if it could not be read.
         package var tree: Tree?
-        /// `nil` when nobody looked.
+        /// `nil` if the disk was not examined.
         package var disk: ZooKeeperDiskState?
     }
 
-    /// A member's znodes against the ones that were written.
+    /// A comparison of a member's znodes with those that were written.
     package struct Tree: Hashable, Sendable {
         package var znodes: Int
         package var digest: String
@@ -26,7 +26,9 @@ package struct LabStatus: Hashable, Sendable {
         package var changed: Int
         package var extra: Int
 
-        /// Everything that was written is there, unchanged; more is no harm.
+        /// Whether all written znodes are present and unchanged.
+        ///
+        /// Additional ones are allowed.
         package var holdsExpected: Bool { self.missing == 0 && self.changed == 0 }
     }
 
@@ -39,13 +41,13 @@ package struct LabStatus: Hashable, Sendable {
     }
 
     package enum Verdict: String, Hashable, Sendable, Codable {
-        /// Everything serves what was written.
+        /// Everything is running and serves the written data.
         case healthy
-        /// A quorum serves what was written, and something is missing.
+        /// A quorum serves the written data, but some part is down.
         case degraded
-        /// Nobody serves.
+        /// No quorum is serving.
         case quorumLost = "quorum_lost"
-        /// Somebody serves, and what was written is not what it serves, or two members serve different things.
+        /// The served data differs from the written data, or differs between two members.
         case dataLost = "data_lost"
     }
 
@@ -69,7 +71,7 @@ package struct LabStatus: Hashable, Sendable {
         if let kafka = self.kafka, kafka.mode != .zookeeper {
             return !kafka.hasLeader ? .quorumLost : isKafkaWhole ? .healthy : .degraded
         }
-        // A leader that has just lost its followers says that it leads for some ticks more; only a read shows.
+        // A leader that has just lost its followers still claims to lead for a few ticks. Only a read reveals that.
         let trees = self.serving.compactMap(\.tree)
         guard self.leaders.count == 1, self.serving.count >= self.majority, trees.count >= self.majority else {
             return .quorumLost

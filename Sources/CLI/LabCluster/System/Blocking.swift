@@ -3,10 +3,9 @@
 
 internal import Dispatch
 
-/// Where calls that block are made, so that they never hold up Swift's own threads.
+/// Runs blocking calls outside Swift's cooperative thread pool.
 ///
-/// A caller starts at most one such call for each host of the lab, of which there are at most
-/// ``Blocking/callsLimit``.
+/// A caller starts at most one call for each lab host, so there are at most ``Blocking/callsLimit``.
 enum Blocking {
     /// Five members and ``LabOptions/brokersLimit`` brokers, each with two services.
     static let callsLimit = 2 * (5 + LabOptions.brokersLimit)

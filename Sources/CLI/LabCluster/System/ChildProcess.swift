@@ -10,20 +10,24 @@ enum ChildProcess {
     struct Outcome: Hashable, Sendable {
         /// The exit status, or `nil` when a signal ended it.
         let exitStatus: Int32?
-        /// Standard output and standard error, as they came, up to the limit.
+        /// The interleaved standard output and standard error, up to the limit.
         let output: String
     }
 
-    /// Bytes kept unless the caller says otherwise; what comes after them is read and thrown away.
+    /// The default number of output bytes to keep.
+    ///
+    /// The rest is read and discarded.
     static let outputLimit = 64 << 10
 
-    /// How long a program may take; only one that hangs does, and a busy machine is no reason to end it.
+    /// The default timeout.
+    ///
+    /// It is long enough that only a hung program reaches it, even on a busy machine.
     static let patience: Duration = .seconds(120)
 
-    /// Runs a program to its end.
+    /// Runs a program to completion.
     ///
-    /// It gets no descriptor of ours but its three, so that a daemon which it leaves behind holds none of them open. When
-    /// the deadline passes, it is killed and an error thrown.
+    /// The program inherits only its three standard descriptors, so a daemon that it leaves behind holds none of ours
+    /// open. At the deadline it is killed and an error is thrown.
     static func run(
         _ arguments: [String],
         adding environment: [String: String] = [:],
@@ -95,7 +99,7 @@ enum ChildProcess {
         guard pipe(&ends) == 0 else {
             throw LabError(.couldNotStart, "cannot create a pipe for \(arguments[0]): \(Files.reason())")
         }
-        // Our own children close everything anyway; this is for whatever else this process may start.
+        // Our own children close all descriptors anyway. This protects against other children of this process.
         for end in ends {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
         }
@@ -144,7 +148,7 @@ enum ChildProcess {
         posix_spawn_file_actions_adddup2(&actions, output, 2)
         clinux_spawn_close_from(&actions, 3)
 
-        // Whatever signals this process blocks or ignores is its own affair.
+        // Do not pass on this process's blocked or ignored signals.
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }

@@ -4,11 +4,13 @@
 internal import Foundation
 internal import Glibc
 
-/// The few things done to files, with errors that name the file.
+/// File operations with errors that name the file.
 ///
-/// Reading is by hand because files in `/proc` say that they are empty and are not.
+/// Files are read with a plain loop, because files in `/proc` report a size of zero.
 enum Files {
-    /// Larger files than this are not ours: the largest is ZooKeeper's preallocated log of 64 MiB.
+    /// The maximum file size.
+    ///
+    /// The lab's largest file is ZooKeeper's preallocated 64 MiB log.
     static let sizeLimit = 128 << 20
 
     /// The bytes of a file, or `nil` when it cannot be read or is larger than ``sizeLimit``.
@@ -50,7 +52,9 @@ enum Files {
         try Self.write(path, Array(text.utf8), mode: mode, isNew: isNew)
     }
 
-    /// Writes a file whole; one that has to be new fails when there is one already.
+    /// Writes a whole file.
+    ///
+    /// With `isNew`, it fails if the file exists.
     static func write(
         _ path: String,
         _ bytes: [UInt8],
@@ -75,7 +79,7 @@ enum Files {
         }
     }
 
-    /// A reader sees the old bytes or the new ones, never a part.
+    /// Replaces a file atomically.
     static func replace(_ path: String, with bytes: [UInt8]) throws(LabError) {
         try Self.write(path + ".new", bytes)
         guard rename(path + ".new", path) == 0 else {
@@ -99,7 +103,7 @@ enum Files {
         }
     }
 
-    /// The names in a folder, sorted; none when there is no such folder.
+    /// Returns the sorted names in a directory, or an empty array if it does not exist.
     static func names(in folder: String) -> [String] {
         ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
     }
@@ -108,7 +112,9 @@ enum Files {
         access(path, F_OK) == 0
     }
 
-    /// What `errno` says; call it directly after the call that failed.
+    /// Describes `errno`.
+    ///
+    /// Call it directly after the failed call.
     static func reason(_ number: Int32 = errno) -> String {
         String(cString: strerror(number))
     }

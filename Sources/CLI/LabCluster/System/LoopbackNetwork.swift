@@ -4,9 +4,9 @@
 internal import Glibc
 import SystemIO
 
-/// The choice of 127.0.A.x, so that several labs can stand beside each other.
+/// Chooses a 127.0.A.x network, so that several labs can run side by side.
 ///
-/// All of 127.0.0.0/8 is the loopback on Linux, so that every host can have an address of its own and the same ports.
+/// On Linux all of 127.0.0.0/8 is loopback, so every host can have its own address and use the same ports.
 enum LoopbackNetwork {
     /// 127.0.0.x and 127.0.1.x are used by Debian itself.
     static let choices = 2...254
@@ -17,10 +17,10 @@ enum LoopbackNetwork {
     static func controllerAddress(_ number: Int, network: Int) -> String { "127.0.\(network).\(20 + number)" }
     static func clientAddress(network: Int) -> String { "127.0.\(network).31" }
 
-    /// The first network, counting from one that the folder's name suggests, where nobody listens.
+    /// Returns the first network without listeners, starting at one derived from the directory name.
     ///
-    /// Two labs started in the same instant could still choose the same; starting at different places makes that
-    /// unlikely, and the later one then fails to start and is taken down again.
+    /// Two labs that start simultaneously could still choose the same network. Different starting points make that
+    /// unlikely, and the later lab then fails to start and is removed.
     static func choose(
         for folder: String,
         members: Int,
@@ -66,7 +66,7 @@ enum LoopbackNetwork {
             return false
         }
         defer { close(descriptor) }
-        // Connections of an earlier lab that linger in TIME_WAIT do not hinder the servers either.
+        // Like the servers, ignore an earlier lab's connections in TIME_WAIT.
         var on: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
         return SocketAddress(numeric: address, port: port)?.bind(descriptor) == 0

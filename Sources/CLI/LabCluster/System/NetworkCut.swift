@@ -4,31 +4,33 @@
 internal import Glibc
 import SystemIO
 
-/// Makes a host unreachable as a cut cable would, without the rights to touch the machine's network.
+/// Simulates a network partition of one host without needing network privileges.
 ///
-/// Every process of the host stands still, so that nothing it was asked is answered and no connection says goodbye.
-/// Then the queues of its listeners are filled, and from there on the kernel drops whoever knocks: connecting times
-/// out, as on a dead link. No process ends and no file changes.
+/// All of the host's processes are frozen, so nothing is answered and no connection is closed. Its listen queues are
+/// then filled, so the kernel drops new connections and connecting times out, as on a dead link. No process ends and no
+/// file changes.
 ///
-/// What differs from a real cut: the host's own processes do not see time pass, so that a member does not notice by
-/// itself that it lost its peers. It notices when it wakes.
+/// Unlike in a real partition, the host's processes do not run, so a member notices that it lost its peers only when it
+/// is resumed.
 struct NetworkCut: Sendable {
     let layout: Layout
     let record: LabRecord
     let host: LabRecord.Host
 
-    /// OpenSSH asks for a queue of 128; no listener here has a longer one.
+    /// An upper bound on the listen queues.
+    ///
+    /// The longest is OpenSSH's, at 128.
     static let queueLimit = 512
     static let patience: Duration = .seconds(30)
-    /// Loopback answers in microseconds; whatever takes this long was dropped, or the machine is busy.
+    /// Loopback answers in microseconds, so a connection that takes this long was dropped, or the machine is busy.
     static let knockMilliseconds = 200
-    /// Whoever is dropped twice, the second time for longer, is not just waiting for a busy machine.
+    /// A second, longer attempt distinguishes a dropped connection from a busy machine.
     static let secondKnockMilliseconds = 1_000
 
     /// Freezes the host, then fills its queues.
     func make() throws(LabError) -> String {
         let end = ContinuousClock.now + Self.patience
-        // sshd may just then fork a child for somebody: look again until all that is there stands still.
+        // sshd may be forking a child right now, so repeat until all processes are frozen.
         var processes: [ProcessTable.Entry] = []
         repeat {
             processes = self.processes()
@@ -62,7 +64,7 @@ struct NetworkCut: Sendable {
 
     /// Connects until a connection is not answered.
     ///
-    /// The connections are closed again, and stay in the queue all the same until the frozen process takes them out.
+    /// Closed connections stay in the queue until the frozen process accepts them.
     private func fillQueue(_ port: UInt16) throws(LabError) {
         guard let address = SocketAddress(numeric: self.host.address, port: port) else {
             preconditionFailure("the hosts of a lab have numeric addresses")
@@ -86,12 +88,12 @@ struct NetworkCut: Sendable {
 
     private enum Knock {
         case accepted
-        /// Nobody listens: there is nothing to cut, and nothing that would answer.
+        /// There is no listener, so there is no queue to fill.
         case refused
         case dropped
     }
 
-    /// What the kernel did with a connection.
+    /// Attempts a connection and returns the result.
     private static func knock(_ address: SocketAddress, milliseconds: Int) -> Knock {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else {

@@ -4,7 +4,7 @@
 internal import CLinux
 internal import Glibc
 
-/// One process, for ever: a pid is used again, a pid with the moment of its start is not.
+/// Identifies a process by its pid and start time, because a pid alone can be reused.
 struct ProcessIdentity: Hashable, Sendable {
     let pid: Int32
     /// In clock ticks since the machine started.
@@ -38,9 +38,9 @@ struct ProcessIdentity: Hashable, Sendable {
         return entry.isFrozen ? .frozen(pid: self.pid) : .running(pid: self.pid)
     }
 
-    /// Sends a signal, or says that the process is gone.
+    /// Sends a signal, and returns `false` if the process has exited.
     ///
-    /// The handle pins the process, so that the check and the signal are for the same one.
+    /// A pidfd pins the process, so the check and the signal apply to the same one.
     @discardableResult
     func send(_ signal: Int32) -> Bool {
         let handle = pidfd_open(self.pid, 0)
@@ -64,9 +64,9 @@ struct ProcessIdentity: Hashable, Sendable {
         return self.state == .down || Polling.wait(handle, until: end)
     }
 
-    /// Blocks until the process stands still, and so takes no part in anything any more; `false` at the deadline.
+    /// Blocks until the process is frozen, or returns `false` at the deadline.
     ///
-    /// A signal is delivered when the kernel next runs the process, which is soon but not at once.
+    /// A signal takes effect only when the kernel next schedules the process.
     func waitUntilFrozen(until end: ContinuousClock.Instant) -> Bool {
         while ContinuousClock.now < end {
             switch self.state {
@@ -79,10 +79,10 @@ struct ProcessIdentity: Hashable, Sendable {
     }
 }
 
-/// What the kernel says about a process that the lab started.
+/// The state of a process that the lab started.
 package enum ProcessState: Hashable, Sendable {
     case running(pid: Int32)
-    /// Stopped by a signal: it is there and does nothing.
+    /// Stopped by a signal.
     case frozen(pid: Int32)
     case down
 }

@@ -8,15 +8,17 @@ struct ProcessTable: Sendable {
     struct Entry: Hashable, Sendable {
         let identity: ProcessIdentity
         let parent: Int32
-        /// The kernel's letter.
+        /// The state letter from `/proc/PID/stat`.
         let state: Character
 
-        /// Gone but for its parent's asking after it, which in a container may never come.
+        /// Whether the process is a zombie or dead.
+        ///
+        /// In a container, a zombie may never be reaped.
         var isDead: Bool { self.state == "Z" || self.state == "X" }
         var isFrozen: Bool { self.state == "T" || self.state == "t" }
     }
 
-    /// In order of pid; the dead are left out.
+    /// The live processes, sorted by pid.
     let entries: [Entry]
 
     static func read() -> ProcessTable {
@@ -55,7 +57,7 @@ struct ProcessTable: Sendable {
 
     static var ownPID: Int32 { getpid() }
 
-    /// This process and those above it.
+    /// This process and its ancestors.
     var ownAncestry: Set<Int32> {
         let parents = Dictionary(self.entries.map { ($0.identity.pid, $0.parent) }) { first, _ in first }
         var ancestry: Set<Int32> = []
@@ -66,11 +68,11 @@ struct ProcessTable: Sendable {
         return ancestry
     }
 
-    /// The processes of a lab: started by its service command, or below one that was.
+    /// Returns the processes that the lab's service command started, and their descendants.
     ///
-    /// They carry the lab's folder in their environment. sshd overwrites its own with its title, which names its
-    /// configuration file, so that counts as well; and its children are found as its children. With `host`, only that
-    /// host's processes are meant; `known` are processes that count whatever they look like.
+    /// They are recognized by the lab's directory in their environment. sshd overwrites its environment with a title
+    /// that names its configuration file, so that also counts, as do its children. `host` restricts the result to one
+    /// host, and `known` processes are always included.
     func ofLab(_ layout: Layout, host: String? = nil, known: [ProcessIdentity] = []) -> [Entry] {
         let folder = host.map { layout.host($0).folder } ?? layout.folder
         let known = Set(known)

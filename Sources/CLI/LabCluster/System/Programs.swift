@@ -4,18 +4,18 @@
 internal import Foundation
 internal import Glibc
 
-/// Where the programs and jars are that the practice cluster is made of.
+/// The locations of the programs and jars that the lab needs.
 ///
-/// An absolute path is taken as it is; a bare name is looked for in `PATH` and then in the places where Debian puts
-/// programs, because an ordinary user's `PATH` lacks `/usr/sbin`.
+/// An absolute path is used as is. A bare name is searched in `PATH` and then in Debian's usual directories, because an
+/// ordinary user's `PATH` lacks `/usr/sbin`.
 package struct Programs: Hashable, Sendable, Codable {
     package var java = "java"
-    /// sshd starts itself anew for each connection and therefore insists on an absolute path.
+    /// sshd re-executes itself for each connection, so it requires an absolute path.
     package var sshd = "sshd"
     package var sshKeygen = "ssh-keygen"
     package var setsid = "setsid"
     package var flock = "flock"
-    /// The folder with `zookeeper.jar`.
+    /// The directory that contains `zookeeper.jar`.
     package var jars = "/usr/share/java"
 
     package init() {}

@@ -1,15 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Looking again and again until something has come about.
+/// Polls until a condition holds.
 enum Waiting {
     enum Look: Sendable {
         case done
-        /// What is in the way, for the error at the end.
+        /// The condition is not met yet.
+        ///
+        /// The reason appears in the timeout error.
         case notYet(String)
     }
 
-    /// An election takes some 200 ms, so that looking more often than this shows nothing new.
+    /// The polling interval.
+    ///
+    /// An election takes about 200 ms, so faster polling is useless.
     static let interval: Duration = .milliseconds(50)
 
     /// `what` is a clause such as "zk1 answers", for the error.

@@ -3,14 +3,14 @@
 
 package import ProbeZooKeeper
 
-/// What a member says when it is asked for `srvr`.
+/// A member's answer to `srvr`.
 package enum MemberAnswer: Hashable, Sendable {
     case serving(mode: ServerMode, zxid: Zxid)
-    /// It is there and has no quorum.
+    /// The member is running but has no quorum.
     case notServing
     /// Nothing listens at its port.
     case refused
-    /// Nothing came back in time that could be read, so nobody knows.
+    /// No readable answer arrived in time, so the state is unknown.
     case silent
 
     package var mode: ServerMode? {

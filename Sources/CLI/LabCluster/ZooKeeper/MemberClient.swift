@@ -4,17 +4,18 @@
 internal import ProbeZooKeeper
 internal import Probes
 
-/// Asks one member what it says and what it holds.
+/// Queries one member's status and data.
 struct MemberClient: Sendable {
     let host: LabRecord.Host
     let port: UInt16
     let prober: SocketProber
-    /// For questions that a member answers by itself; loopback takes milliseconds unless somebody stands still.
+    /// The timeout for queries that a member answers locally, which take milliseconds on loopback unless it is frozen.
     var timeout: Duration = .seconds(2)
-    /// For what goes through the leader and onto the disks of a majority, which a busy machine may hold up for seconds.
+    /// The timeout for requests that go through the leader to a majority's disks, which can take seconds on a busy
+    /// machine.
     var sessionTimeout: Duration = .seconds(15)
 
-    /// What `srvr` says.
+    /// Sends `srvr` and returns the answer.
     func ask() async -> MemberAnswer {
         let exchange = FourLetterWord.srvr.exchange(with: self.host.address, port: self.port, timeout: self.timeout)
         switch FourLetterAnswer(await self.prober.exchange(exchange)) {
@@ -29,7 +30,7 @@ struct MemberClient: Sendable {
         }
     }
 
-    /// Whether somebody takes a connection.
+    /// Whether the port accepts a connection.
     func accepts() async -> Bool {
         let exchange = SocketExchange(
             address: self.host.address,

@@ -3,9 +3,9 @@
 
 internal import ProbeZooKeeper
 
-/// The files of one member, and the harm that can come to them.
+/// Inspects and damages the files of one member.
 ///
-/// `myid`, the configuration and everything else outside `version-2` stay as they are.
+/// `myid`, the configuration and everything else outside `version-2` are never changed.
 struct MemberDisk: Sendable {
     let name: String
     let dataFolder: String
@@ -13,7 +13,7 @@ struct MemberDisk: Sendable {
 
     private static let versionFolder = "version-2"
 
-    /// What the files alone say, by the same script that the engine runs on a host.
+    /// Reads the state of the files with the same script that the engine runs on a host.
     func look() async throws(LabError) -> ZooKeeperDiskState {
         let arguments = DiskStateScript.arguments(dataDirectory: self.dataFolder, logDirectory: self.logFolder)
         let outcome = try await ChildProcess.run(
@@ -61,10 +61,10 @@ struct MemberDisk: Sendable {
         throw LabError(.file, "\(self.name) has no record in '\(self.logFolder)' to truncate")
     }
 
-    /// Where the last record of a sound log lies.
+    /// Returns the byte range of the last record in an intact log.
     ///
-    /// After a header of 16 bytes, a record is a checksum of eight bytes, a length of four, the entry, and a letter; zeros
-    /// follow the last one.
+    /// A 16-byte header is followed by records, each with an 8-byte checksum, a 4-byte length, the entry and a
+    /// terminator letter. Zeros follow the last record.
     static func lastRecord(of bytes: [UInt8]) -> Range<Int>? {
         var last: Range<Int>?
         var start = 16
@@ -80,7 +80,9 @@ struct MemberDisk: Sendable {
         return last
     }
 
-    /// Oldest first: the names end in a zxid in hexadecimal without leading zeros, so that the text does not sort them.
+    /// Returns the matching files, oldest first.
+    ///
+    /// Their names end in an unpadded hexadecimal zxid, so they cannot be sorted as text.
     private static func files(_ prefix: String, in folder: String) -> [String] {
         let folder = "\(folder)/\(Self.versionFolder)"
         let numbered = Files.names(in: folder).compactMap { name -> (Zxid, String)? in

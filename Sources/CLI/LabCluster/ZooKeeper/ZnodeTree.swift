@@ -3,10 +3,10 @@
 
 internal import Foundation
 
-/// The znodes of the practice cluster, by path.
+/// The lab's znodes, by path.
 ///
-/// They look like a Kafka cluster's. `/brokers/ids/N` and `/controller` are ephemeral in a real cluster; here they
-/// persist, because the stand-ins hold no session.
+/// They resemble a Kafka cluster's. `/brokers/ids/N` and `/controller` are ephemeral in a real cluster, but persistent
+/// here because the stand-ins hold no session.
 struct ZnodeTree: Hashable, Sendable {
     /// ZooKeeper's own part of the tree, which is not data.
     static let reserved = "/zookeeper"
@@ -26,7 +26,9 @@ struct ZnodeTree: Hashable, Sendable {
         set { self.dataByPath[path] = newValue }
     }
 
-    /// FNV-1a over all paths and data in order, in hexadecimal: tells accidents apart, not attackers.
+    /// The FNV-1a hash of all paths and data in order, in hexadecimal.
+    ///
+    /// It detects accidental changes and is not cryptographic.
     var digest: String {
         var hash: UInt64 = 0xcbf2_9ce4_8422_2325
         func add(_ text: String) {
@@ -72,7 +74,6 @@ extension ZnodeTree {
         ZnodeTree(dataByPath: self.dataByPath.filter { other[$0.key] != nil })
     }
 
-    /// What `/cluster/id` of a tree says.
     static func clusterID(in tree: ZnodeTree) -> String? {
         guard let bytes = tree["/cluster/id"]?.utf8,
             let entry = try? JSONDecoder().decode([String: String].self, from: Data(bytes))
@@ -116,7 +117,7 @@ extension ZnodeTree {
         return tree
     }
 
-    /// Adds what a topic of one partition has, stopping at ``size``.
+    /// Adds the znodes of a topic with one partition, stopping at ``size``.
     private mutating func addTopic(_ topic: String, leader: Int, salt: UInt64) {
         let znodes = [
             ("/config/topics/\(topic)", #"{"version":1,"config":{"retention.ms":"\#(salt % 604_800_000)"}}"#),

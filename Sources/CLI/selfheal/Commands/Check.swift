@@ -52,7 +52,7 @@ struct Check: ParsableCommand {
         var configuration: LoadedConfiguration?
         func load(_ files: [String]) -> [RunbookFile] {
             let loaded = files.map { RunbookFile.loadToCheck($0, self.layers.sources) }
-            // Of several nobody can say which one the runbooks are for.
+            // With several configurations, it is unclear which one the runbooks belong to.
             let configurations = loaded.compactMap(\.configuration)
             configuration = configurations.count == 1 ? configurations[0] : configurations.isEmpty ? configuration : nil
             return configuration.map { found in loaded.map { $0.compared(with: found) } } ?? loaded
@@ -60,7 +60,7 @@ struct Check: ParsableCommand {
         let loaded = load(self.files)
         guard self.watch else {
             let isFine = Self.report(loaded, self.format, strict: self.strict)
-            // With everything still in memory: what ends need not be taken apart.
+            // Exit without freeing memory, which is faster.
             withExtendedLifetime(loaded) {
                 Glibc.exit((isFine ? ExitCode.success : ExitCode.answerIsNo).rawValue)
             }
@@ -75,7 +75,7 @@ struct Check: ParsableCommand {
             }
             let loaded = load(files)
             for (file, runbook) in zip(files, loaded) {
-                // One that is gone for a moment is still of interest.
+                // Keep watching a file that is temporarily missing.
                 read[file] = Array(Set(read[file] ?? []).union(runbook.files.map(\.path)))
             }
             try watch.add(Array(read.values.joined()))
@@ -84,7 +84,7 @@ struct Check: ParsableCommand {
         }
     }
 
-    /// Prints what was found, and says whether there is nothing to answer for.
+    /// Prints the diagnostics, and returns whether the check passed.
     static func report(_ loaded: [RunbookFile], _ format: Format, strict: Bool) -> Bool {
         var all: [Diagnostic] { loaded.flatMap(\.diagnostics) }
         switch format {

@@ -52,9 +52,9 @@ struct ConfigCheck: ParsableCommand {
 }
 
 extension ConfigCheck {
-    /// What is wrong in an environment that nobody asked for now: it would be found on the day on which it is needed.
+    /// Returns the errors of the environments that were not requested, so that they are found before they are needed.
     ///
-    /// That a value is not to be had here says nothing of there.
+    /// Values that are missing here are ignored, because they may exist there.
     private func mistakesOfOtherEnvironments(_ loaded: LoadedConfiguration) throws -> [Diagnostic] {
         guard self.files.layers.sources.overlay == nil else {
             return []

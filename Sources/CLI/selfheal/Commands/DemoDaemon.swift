@@ -13,11 +13,11 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// The daemon of `selfheal serve`, in this process, for as long as one healing takes.
+/// Runs the daemon of `selfheal serve` in this process for one demo.
 ///
-/// Nobody tells it that something broke. What it logs is shown as it comes, and the story waits for entries of that log.
+/// It must detect the failure by itself. Its log is shown live, and the demo waits for entries in it.
 final class DemoDaemon: Sendable {
-    /// How long the story waits for what it tells next; a person may have to be found for an approval.
+    /// The timeout for each stage, which allows for a slow human approval.
     private static let patience = Duration.seconds(1_800)
 
     let engine: Engine
@@ -99,9 +99,9 @@ extension LogEntry {
 }
 
 extension Engine {
-    /// Lets demo users answer every gate of the run, one after the other.
+    /// Lets demo users vote at each of the run's gates in turn.
     ///
-    /// *asPersonSits*: somebody at the terminal is asked, too, and is left the vote of gates that one vote opens.
+    /// With `asPersonSits`, the user at the terminal is asked too, and alone answers the gates that need only one vote.
     func approve(_ run: RunID, as people: [String], asPersonSits: Bool) -> Task<Void, Never> {
         Task {
             var answered: Set<String> = []

@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 
 extension ChannelFacts {
-    /// The time that a delivery attempt gets, too.
+    /// The timeout, which equals that of a delivery attempt.
     private static let longestCheck = NotificationService.Policy().attemptTimeout
 
     /// Tests the channels of a configuration without sending a message.

@@ -5,7 +5,7 @@ import Doctor
 import RunReports
 import RunVocabulary
 
-/// What `doctor` shows at a terminal: tables of what is, then what is wrong with what to do.
+/// The text output of `doctor`: status tables, followed by the problems and their fixes.
 struct DoctorReportText {
     private let examination: DoctorReport
     private let width: Int
@@ -100,7 +100,7 @@ struct DoctorReportText {
     }
 }
 
-/// Breaks text at blanks, so that it fits the terminal.
+/// Word-wraps text to the terminal's width.
 enum TextWrap {
     static func lines(_ text: String, _ width: Int, indent: Int) -> [String] {
         var lines: [String] = []

@@ -41,7 +41,8 @@ struct Eval: ParsableCommand {
     @Option(help: "The output format.")
     var format = Format.text
 
-    /// The parser takes `-7 % 3` for options; with a blank before it, which means nothing to an expression, it does not.
+    /// Prefixes an expression such as `-7 % 3` with a space, so that the argument parser does not take it for an
+    /// option.
     static func asArgument(_ word: String) -> String {
         let isOption = word.count <= 2 && word.last?.isNumber != true || word.hasPrefix("--")
         return word.hasPrefix("-") && !isOption ? " \(word)" : word
@@ -117,7 +118,7 @@ struct Eval: ParsableCommand {
         }
     }
 
-    /// Those of runbooks, and the system's time zones.
+    /// The runbook functions, with the system's time zones.
     private static let functions = HostFunctions.table.with { zone, moment in SystemZones.offset(of: zone, at: moment) }
 
     private func text() -> Result<String, Refusal> {
@@ -145,7 +146,7 @@ struct Eval: ParsableCommand {
         }
         var document = YAMLDocument.parse(path: path, bytes: bytes)
         if !document.isUsable, let json = try? JSON(parsing: bytes) {
-            // YAML has neither pairs of surrogates nor every character that JSON may have as it stands.
+            // YAML supports neither surrogate pairs nor all the raw characters that JSON allows.
             let escaped = json.text.unicodeScalars.map {
                 $0.value < 0x7F ? String($0) : "\\U" + ("000000" + String($0.value, radix: 16)).suffix(8)
             }
@@ -165,7 +166,9 @@ struct Eval: ParsableCommand {
 }
 
 extension CELValue {
-    /// The type of a value that was handed in: what is in lists and maps may be anything.
+    /// The type of a bound value.
+    ///
+    /// The elements of lists and maps are `dyn`.
     fileprivate var plainType: CELType {
         switch self {
         case .null: .null
@@ -197,7 +200,7 @@ extension Diagnostic {
         )
     }
 
-    /// The expression is right, and yet there is no value for these names.
+    /// Reports a valid expression that fails for these values.
     fileprivate static func noValue(_ error: CELEvaluationError, at span: SourceSpan) -> Self {
         Self(code: Code(310), severity: .error, message: error.message, span: span, help: error.help)
     }

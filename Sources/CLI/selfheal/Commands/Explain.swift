@@ -25,7 +25,7 @@ struct Explain: ParsableCommand {
         Terminal.output(page)
     }
 
-    /// `RB0207`, `rb207` or `207`: a person types it.
+    /// Parses a code typed as `RB0207`, `rb207` or `207`.
     private static func code(_ text: String) -> Diagnostic.Code? {
         let digits = text.lowercased().hasPrefix("rb") ? text.dropFirst(2) : text[...]
         guard (1...4).contains(digits.count), digits.allSatisfy({ $0.isASCII && $0.isNumber }) else {

@@ -29,7 +29,9 @@ struct Graph: AsyncParsableCommand {
     @Option(help: "The output format.")
     var format = Format.mermaid
 
-    /// Graphviz needs seconds for thousands of steps, and nobody looks at such a drawing.
+    /// The maximum number of steps.
+    ///
+    /// Graphviz needs seconds for thousands, and such a drawing is unreadable.
     private static let stepLimit = 2_000
     private static let sizeLimit = 64 << 20
 

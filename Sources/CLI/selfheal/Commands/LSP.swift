@@ -54,7 +54,7 @@ struct LSP: ParsableCommand {
                     throw ExitCode(status)
                 }
             }
-            // A burst of key presses is looked at once, when all of it is here.
+            // Analyze a burst of keystrokes once, after all of it has arrived.
             guard !Self.hasMore else {
                 continue
             }
@@ -62,7 +62,7 @@ struct LSP: ParsableCommand {
                 Self.send(message)
             }
         }
-        // The editor went away without a word.
+        // The editor disconnected without sending `exit`.
         throw ExitCode.answerIsNo
     }
 
@@ -74,7 +74,7 @@ struct LSP: ParsableCommand {
                     grammar: RunbookGrammar(.configuration),
                     features: .configuration,
                     check: { document in
-                        // What is wrong in another of its files is shown when that is opened.
+                        // Errors in its other files are shown when those are opened.
                         SelfhealConfiguration.load(
                             document,
                             from: .here,
@@ -92,7 +92,7 @@ struct LSP: ParsableCommand {
                         return (document.diagnostics + mistakes).inSourceOrder()
                     }
                 ),
-                // Whether the runbook has what its tests name is for `selfheal check`, which may read files.
+                // Only `selfheal check` validates test names against the runbook, because that needs to read files.
                 .tests: EditorLanguages.Other(
                     grammar: RunbookGrammar(.test),
                     features: .runbook,

@@ -62,7 +62,7 @@ struct Lab: AsyncParsableCommand {
         }
     }
 
-    /// Says what the practice cluster says, and fails as it fails.
+    /// Runs `body`, and reports a lab error as the command's failure.
     static func reporting<Value>(_ body: () async throws -> Value) async throws -> Value {
         do {
             return try await body()
@@ -75,7 +75,9 @@ struct Lab: AsyncParsableCommand {
         }
     }
 
-    /// Refuses while an engine is at work there: its run would fail at hosts that are gone, and its journal would go with the folder.
+    /// Refuses while an engine is running there.
+    ///
+    /// Its run would fail without the hosts, and its journal would be removed with the directory.
     static func requireNoEngine(in folder: String) async throws {
         let store = "\(folder)/store"
         guard let process = await StoreStatus.of(folder: store).engine else {
@@ -204,7 +206,6 @@ struct LabDown: AsyncParsableCommand {
 }
 
 enum ExecutablePath {
-    /// The path of this very program.
     static func own() throws -> String {
         var buffer = [CChar](repeating: 0, count: 4_096)
         let count = readlink("/proc/self/exe", &buffer, buffer.count - 1)

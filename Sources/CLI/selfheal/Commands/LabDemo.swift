@@ -14,7 +14,7 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import SelfhealEngine
 
-/// The main job from one end to the other, on real processes.
+/// Demonstrates detection and healing from end to end, on real processes.
 struct LabDemo: AsyncParsableCommand {
     enum Story: String, ExpressibleByArgument, CaseIterable {
         case quorum
@@ -74,7 +74,7 @@ struct LabDemo: AsyncParsableCommand {
         let configuration = try ConfigurationOption.parse(["--config", cluster.configurationPath]).load()
         Self.title("Starting the daemon")
         let watch = try await DemoDaemon.start(configuration, self.watched(plan, in: cluster))
-        // The first decision about a runbook comes when every node that it asks of has been seen.
+        // The first decision on a runbook comes once all its nodes have been probed.
         _ = try await watch.next("decision")
         let mode = self.breakMode
         Self.title("Injecting a fault that \(mode.summary)")
@@ -116,7 +116,7 @@ struct LabDemo: AsyncParsableCommand {
         }
     }
 
-    // MARK: Chapters
+    // MARK: Stages
 
     private func up() async throws -> LabCluster {
         let setup = self.story == .cascade ? self.kafka.setup ?? KafkaSetup() : nil
@@ -148,7 +148,7 @@ struct LabDemo: AsyncParsableCommand {
         _ = try await Lab.reporting { try await LabCluster.down(folder: self.folder.folder) { _ in } }
     }
 
-    /// The runbook with values that suit a practice cluster: what is waited for in production is waited for here, too, but not as long.
+    /// Returns the runbook with shorter waits that suit the lab.
     private func watched(_ plan: Plan, in cluster: LabCluster) throws -> Daemon.Runbook {
         let settings = [
             "settle_time=2s", "broker_pause=500ms", "inter_recovery_delay=2s",
@@ -165,12 +165,12 @@ struct LabDemo: AsyncParsableCommand {
         )
     }
 
-    /// From the start of the run that the daemon begins to its end.
+    /// Follows the run that the daemon starts until it ends.
     private func heal(_ watch: DemoDaemon, _ plan: Plan) async throws -> RunID {
         guard let run = try await watch.next("run_began").run else {
             throw ExitCode.weFailed
         }
-        // One approval is asked of whoever sits at the terminal; a demo user gives the others, or all when nobody is there.
+        // The user at the terminal gives one approval. Demo users give the others, or all if there is no terminal.
         let isInteractive = Terminal.isInteractive
         let voices = isInteractive ? ["dana"] : ["dana", "lin"]
         Terminal.say(
@@ -225,7 +225,7 @@ struct LabDemo: AsyncParsableCommand {
     }
 }
 
-/// Time since a moment, for people.
+/// Formats the time since a start.
 struct WallTime {
     private let start = ContinuousClock.now
 

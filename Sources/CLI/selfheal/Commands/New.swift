@@ -35,7 +35,7 @@ struct New: ParsableCommand {
             throw ExitCode.askedWrongly
         }
         let path = self.folder == "." ? "\(self.name).yaml" : "\(self.folder)/\(self.name).yaml"
-        // Nothing that is there is ever overwritten, not even when two of us begin at the same moment.
+        // Never overwrite an existing file, even if two processes race.
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else {
             let reason = errno == EEXIST ? "it already exists" : String(cString: strerror(errno)).lowercased()
@@ -49,14 +49,14 @@ struct New: ParsableCommand {
     }
 }
 
-/// Runbooks to start from; each says in comments what the author has to decide.
+/// Starter runbooks, whose comments mark the author's decisions.
 enum Skeleton {
     enum Kind: String, ExpressibleByArgument, CaseIterable {
-        /// Look, ask, act, look again.
+        /// Probe, approve, act and verify.
         case repair
-        /// One node after the other, each healthy before the next.
+        /// One node at a time, each healthy before the next.
         case rolling
-        /// Look and tell; nothing is changed.
+        /// Probe and notify, without changing anything.
         case report
     }
 

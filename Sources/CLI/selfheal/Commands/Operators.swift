@@ -8,7 +8,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
 
-/// What the commands share that say something to a run.
+/// Helpers for the commands that send a request to a run.
 enum OperatorOptions {
     static func send(
         _ request: OperatorRequest,

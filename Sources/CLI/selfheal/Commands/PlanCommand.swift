@@ -106,7 +106,7 @@ extension PlanCommand {
         let isCertain: Bool
     }
 
-    /// What no runbook can switch off, and the first target that it would stop; `null` where there is none.
+    /// Returns the blast-radius limits and the first target that they would stop, or `null` if there are none.
     private func limits(of preview: PlanPreview, _ binding: RunBinding, _ watch: MonitorSettings) -> JSON {
         let limits = watch.touch
         let guards = PlanGuards.lines(for: preview, of: binding, watch)
@@ -127,7 +127,7 @@ extension PlanCommand {
         ])
     }
 
-    /// What the limits would stop, by targets that are certain, in their order; else what they could stop, by all that may be targets.
+    /// Finds the first known target that the limits would stop, or else the first possible target that they could stop.
     private func excess(
         of preview: PlanPreview,
         _ binding: RunBinding,
@@ -235,7 +235,7 @@ extension PlanPreview.Step {
 }
 
 extension PlanPreview.Step {
-    /// Where it goes on, unless that is the next step.
+    /// Describes the step's routes, except those to the next step.
     func routes(in plan: Plan) -> [String] {
         func name(_ destination: Destination) -> String {
             switch destination {
@@ -270,7 +270,7 @@ extension PlanPreview.Step {
 }
 
 extension RegionRole {
-    /// What stands above the steps that are not walked in their turn.
+    /// The heading for steps that run outside the normal order.
     fileprivate var title: String? {
         switch self {
         case .main, .loop, .branch, .called, .undo: nil

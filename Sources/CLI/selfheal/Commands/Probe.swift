@@ -11,7 +11,7 @@ import RunVocabulary
 import SSHClient
 import SelfhealConfiguration
 
-/// Looks at one thing as a runbook would, and shows the result that expressions see.
+/// Runs one probe as a runbook would, and shows the result that expressions see.
 struct ProbeCommand: AsyncParsableCommand {
     /// A kind of probe, or `monitors`.
     struct Kind: ExpressibleByArgument {
@@ -184,7 +184,7 @@ struct ProbeCommand: AsyncParsableCommand {
         }
     }
 
-    /// What each monitor of each node says, with its name among the facts.
+    /// Returns the facts of each monitor of each node, including the monitor's name.
     private func looks(
         at nodes: [NodeName],
         by runner: LiveProbeRunner,
@@ -323,7 +323,9 @@ struct ProbeCommand: AsyncParsableCommand {
         }
     }
 
-    /// Transaction ids are written as ZooKeeper's own tools write them: the epoch is in the upper half.
+    /// Formats a fact.
+    ///
+    /// A zxid is shown in hexadecimal like in ZooKeeper's tools, with the epoch in the upper half.
     private static func text(_ name: String, _ fact: Fact) -> String {
         if name == "zxid", case .int(let number) = fact {
             return "0x\(String(UInt64(bitPattern: number), radix: 16)) (\(number))"
@@ -332,7 +334,7 @@ struct ProbeCommand: AsyncParsableCommand {
     }
 }
 
-/// Every word there is for a question.
+/// Lists the valid names of a probe's checks.
 private func known<Question: RawRepresentable & CaseIterable>(_: Question.Type) -> String
 where Question.RawValue == String {
     Question.allCases.map(\.rawValue).joined(separator: ", ")

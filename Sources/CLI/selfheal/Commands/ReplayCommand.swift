@@ -102,7 +102,7 @@ struct ReplayCommand: AsyncParsableCommand {
 }
 
 extension ParameterValues {
-    /// Every parameter with the value given, else with the one that the run had, else its default.
+    /// Resolves each parameter from the given value, then the recorded run's value, then its default.
     fileprivate static func read(
         _ given: [String],
         for plan: Plan,

@@ -78,7 +78,7 @@ struct Run: AsyncParsableCommand {
             throw ExitCode.askedWrongly
         }
         try await handed.handOver(binding, source: TextFile.text(of: self.file), isAnyway: self.anyway)
-        // Nobody watches the store: then this process is its engine.
+        // No daemon holds the store, so this process becomes its engine.
         let session = try await LiveSession.open(configuration, isQuiet: self.quiet)
         if !self.anyway {
             try await session.refuseSecond(of: binding.plan.runbook)
@@ -115,7 +115,7 @@ struct Resume: AsyncParsableCommand {
 enum RunNaming {
     private static let letters = Array("abcdefghjkmnpqrstuvwxyz23456789")
 
-    /// `20261121-034210-x7k2`: sorts by time, is easy to read aloud, and differs from every other.
+    /// Returns a unique run id such as `20261121-034210-x7k2`, which sorts by time and is easy to read aloud.
     static func fresh() -> RunID {
         let now = CivilDateTime(seconds: Int64(time(nil)))
         let day = now.dateText.filter(\.isNumber)
@@ -127,7 +127,7 @@ enum RunNaming {
 
 /// `--setting name=value`, for commands that read no configuration.
 enum SettingValues {
-    /// The plan with these settings, or status 2 and what is wrong with them.
+    /// Applies the settings to the plan, or exits with status 2 if they are invalid.
     static func settle(_ plan: Plan, _ given: [String]) throws -> Plan {
         var settled = plan
         let known = Set(plan.allSettings.map(\.setting.name)).sorted()
@@ -154,7 +154,7 @@ enum SettingValues {
 }
 
 enum ParameterValues {
-    /// Every parameter with the value given, else its default.
+    /// Resolves each parameter from the given value or its default.
     static func read(_ given: [String], for plan: Plan) throws -> [String: Fact] {
         var values: [String: Fact] = [:]
         for text in given {
@@ -186,7 +186,9 @@ enum ParameterValues {
         return values
     }
 
-    /// Where each secret parameter is found; the secrets themselves are given by no option, because everyone can see those.
+    /// Reads the references of the secret parameters.
+    ///
+    /// Options never carry the secrets themselves, because other users can see them.
     static func secrets(
         _ given: [String],
         files: [String],

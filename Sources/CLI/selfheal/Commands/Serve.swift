@@ -102,7 +102,7 @@ struct Serve: AsyncParsableCommand {
         }
     }
 
-    /// Options go before the configuration.
+    /// Returns the log settings, with options overriding the configuration.
     private func logging(_ configuration: SelfhealConfiguration) -> LogSettings {
         var settings = configuration.logging
         settings.format = self.format ?? settings.format
@@ -139,7 +139,9 @@ struct Serve: AsyncParsableCommand {
     /// The longest that a stop waits for the checkpoint.
     private static let checkpointSeconds = 5
 
-    /// The journal is on disk before anything is done, so the end may come at any moment, and is the same as a crash.
+    /// Exits on SIGINT and SIGTERM.
+    ///
+    /// The journal is durable before any effect, so exiting at any time is as safe as a crash.
     ///
     /// The checkpoint only makes `selfheal.db` complete without its write-ahead log.
     private func endOnSignals(

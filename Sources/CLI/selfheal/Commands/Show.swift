@@ -123,7 +123,7 @@ struct Show: AsyncParsableCommand {
     }
 }
 
-/// The store, opened to be read beside a running engine.
+/// A read-only view of the store, which is safe beside a running engine.
 struct JournalReader {
     private let store: any Store
 
@@ -140,7 +140,7 @@ struct JournalReader {
         }
     }
 
-    /// Says in words what went wrong, and whose fault it is.
+    /// Runs `body`, and reports any store error with a message and an exit status.
     func reporting<Value: Sendable>(_ body: (any Store) async throws -> Value) async throws -> Value {
         do {
             return try await body(self.store)

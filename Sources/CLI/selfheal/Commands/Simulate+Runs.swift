@@ -9,9 +9,9 @@ import RunSimulator
 import RunVocabulary
 import RunbookSource
 
-/// Rehearsals with many seeds.
+/// Runs many simulations with different random seeds.
 extension Simulate {
-    /// Seeds that one core rehearses with before it takes the next part.
+    /// The number of simulations that one core takes at a time.
     private static let partSize: UInt64 = 32
 
     func runMany(
@@ -54,14 +54,14 @@ extension Simulate {
         }
     }
 
-    /// Gives each core one part of the seeds after the other, and adds up what they found in the order of the seeds.
+    /// Distributes the simulations over the cores, and merges their results in seed order.
     private func statistics(
         of plan: Plan,
         in scenario: Scenario,
         _ given: [String: String],
         _ renderer: DiagnosticRenderer
     ) async throws -> SimulationStatistics {
-        // What is wrong with runbook and scenario together is wrong with every seed, and said once.
+        // A mismatch between the runbook and the scenario affects every simulation, so report it once.
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: self.seed, given: given)
         if !diagnostics.isEmpty {
             Terminal.write(renderer.render(diagnostics), to: STDERR_FILENO)
@@ -109,7 +109,7 @@ extension Simulate {
     }
 }
 
-/// How far many rehearsals have come, on a terminal.
+/// Shows the progress of many simulations on a terminal.
 private struct Progress {
     private let total: Int
     private let isShown = Terminal.isInteractive && Terminal.usesColour(on: STDERR_FILENO)

@@ -62,9 +62,11 @@ struct Simulate: AsyncParsableCommand {
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
-    /// Hours of computing; whoever needs more asks for another --seed.
+    /// The maximum number of simulations, which takes hours.
+    ///
+    /// For more, run again with another --seed.
     private static let runLimit = 1_000_000
-    /// More cores than machines have.
+    /// The maximum number of parallel jobs.
     private static let jobLimit = 1_024
 
     func validate() throws {
@@ -130,7 +132,7 @@ struct Simulate: AsyncParsableCommand {
         }
     }
 
-    /// The scenario, or everything that is wrong with it on standard error.
+    /// Reads the scenario, or prints its errors to standard error.
     private func scenario(in document: YAMLDocument, _ renderer: DiagnosticRenderer) -> Scenario? {
         let (scenario, mistakes) = document.root.map { ScenarioReader.read($0) } ?? (nil, [])
         let diagnostics = (document.diagnostics + mistakes).inSourceOrder()

@@ -83,7 +83,7 @@ struct TestCommand: ParsableCommand {
         return files
     }
 
-    // MARK: One round
+    // MARK: One test run
 
     private struct Round {
         var report = TestReport()

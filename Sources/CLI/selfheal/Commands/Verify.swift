@@ -109,7 +109,7 @@ struct Verify: ParsableCommand {
     @Option(help: "The output format.")
     var format = OutputFormat.text
 
-    /// As many as a runbook may assume.
+    /// The same limit as the number of assumptions that a runbook may declare.
     private static let printLimit = 8
 
     func run() throws {
@@ -156,7 +156,9 @@ struct Verify: ParsableCommand {
         }
     }
 
-    /// Both cores take their share; what is found is the same with one.
+    /// Explores the state space on both cores.
+    ///
+    /// The result is the same as with one core.
     private static func explore(_ verification: Verification, megabytes: Int) -> Exploration {
         let (clock, isShown) = (ContinuousClock(), Terminal.isInteractive && Terminal.usesColour(on: STDERR_FILENO))
         let began = clock.now
@@ -178,7 +180,7 @@ struct Verify: ParsableCommand {
         )
     }
 
-    /// What this process holds in memory; zero where the system does not tell.
+    /// The resident memory of this process, or zero if the system does not report it.
     private static var residentMegabytes: Int {
         guard let file = fopen("/proc/self/statm", "r") else {
             return 0
@@ -192,13 +194,15 @@ struct Verify: ParsableCommand {
         let pages = words.dropFirst().first.flatMap {
             Int(String(decoding: $0.map(UInt8.init(bitPattern:)), as: UTF8.self))
         }
-        // A shift binds tighter than a product.
+        // A shift binds tighter than a multiplication.
         return ((pages ?? 0) * Int(sysconf(Int32(_SC_PAGESIZE)))) >> 20
     }
 
-    // MARK: What was asked
+    // MARK: Options
 
-    /// The configuration that `--config` names; `SELFHEAL_CONFIG` and the default file are not read.
+    /// Loads the configuration named by `--config`.
+    ///
+    /// `SELFHEAL_CONFIG` and the default file are not read.
     private func configuration() throws -> SelfhealConfiguration? {
         guard let path = self.config else {
             return nil
@@ -209,7 +213,9 @@ struct Verify: ParsableCommand {
         return try ConfigurationOption.parse(["--config=\(path)"]).loadForReading()
     }
 
-    /// With a configuration every setting counts as given, because a run at that site has no other value.
+    /// Returns the names of the values that are fixed.
+    ///
+    /// With a configuration every setting is fixed, because a run at that site can have no other value.
     private func givenValues(_ plan: Plan) -> Set<String> {
         let settings = self.config == nil ? self.settings : plan.allSettings.map(\.setting.name)
         let given = self.parameters.map { "parameters.\($0)" } + settings.map { "settings.\($0)" }
@@ -335,7 +341,7 @@ struct Verify: ParsableCommand {
         throw ExitCode.askedWrongly
     }
 
-    // MARK: The drawing
+    // MARK: Graph output
 
     private func draw(_ report: VerificationReport, _ plan: Plan) throws {
         guard let graph = self.graph else {

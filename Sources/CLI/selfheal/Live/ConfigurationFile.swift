@@ -10,7 +10,7 @@ import RunbookYAML
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// What lies upon a configuration's files.
+/// The options that override the configuration files.
 struct ConfigurationLayersOption: ParsableArguments {
     @Option(
         name: .customLong("environment"),
@@ -25,12 +25,14 @@ struct ConfigurationLayersOption: ParsableArguments {
     )
     var settings: [String] = []
 
-    /// The first key that is set and is for whoever carries a run out; the others say where the store is, or what the run is given.
+    /// The first overridden key that affects the engine.
+    ///
+    /// The other keys locate the store or supply values to the run.
     var settingOfTheEngine: Substring? {
         self.settings.first { !$0.hasPrefix("store.") && !$0.hasPrefix("defaults.") }?.prefix { $0 != "=" }
     }
 
-    /// This process's environment and the files of this machine, with what lies upon them.
+    /// The process environment and the local files, with the overrides applied.
     var sources: ConfigurationSources {
         var sources = ConfigurationSources.here
         sources.overlay = self.overlay ?? Environment["SELFHEAL_ENVIRONMENT"].flatMap { $0.isEmpty ? nil : $0 }
@@ -39,7 +41,7 @@ struct ConfigurationLayersOption: ParsableArguments {
     }
 }
 
-/// `--config`, for every command that needs the cluster.
+/// The `--config` option, for every command that needs the cluster.
 struct ConfigurationOption: ParsableArguments {
     static let defaultPath = "selfheal.yaml"
 
@@ -51,7 +53,7 @@ struct ConfigurationOption: ParsableArguments {
 
     @OptionGroup var layers: ConfigurationLayersOption
 
-    /// Whether somebody named a file, rather than that one is looked for here.
+    /// Whether the user named a file, as opposed to using the default path.
     var isNamed: Bool {
         self.path != nil || Environment["SELFHEAL_CONFIG"] != nil
     }
@@ -60,32 +62,36 @@ struct ConfigurationOption: ParsableArguments {
         self.path ?? Environment["SELFHEAL_CONFIG"] ?? Self.defaultPath
     }
 
-    /// The configuration, or its diagnostics on standard error and exit status 1 or 2.
+    /// Loads the configuration, or prints its diagnostics to standard error and exits with status 1 or 2.
     func load() throws -> SelfhealConfiguration {
         try self.report(self.loadFiles()).configuration
     }
 
-    /// The configuration for who reads and tells nobody anything, so that a channel whose variables are missing is no hindrance.
+    /// Loads the configuration for a command that sends no notifications, ignoring channels whose variables are
+    /// missing.
     func loadForReading() throws -> SelfhealConfiguration {
         try self.loadWithIncompleteChannels().configuration
     }
 
-    /// The configuration for voting and settling, which need the people and the store but none of the daemon's secrets.
+    /// Loads the configuration for voting and settling, which need the users and the store but none of the daemon's
+    /// secrets.
     func loadForOperator() throws -> SelfhealConfiguration {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
         if let partial = loaded.partial, loaded.configuration == nil,
             loaded.diagnostics.allSatisfy({ $0.severity != .error || loaded.isAboutMissingValue($0) }),
             StoreState(configuration: partial).engine != nil
         {
-            // The running engine decides by its own configuration.
+            // The running engine decides with its own configuration.
             return partial
         }
         return try self.report(loaded).configuration
     }
 
-    /// The configuration for who needs the store alone: what is wrong elsewhere is said, and is no hindrance.
+    /// Loads the configuration for a command that needs only the store.
     ///
-    /// An emergency brake must work with a misspelt key in the file.
+    /// Errors in other sections are reported but are not fatal.
+    ///
+    /// An emergency freeze must work even if the file has a misspelled key.
     func loadForStore() throws -> SelfhealConfiguration {
         let loaded = try self.loadFiles(leavingOutIncompleteChannels: true)
         guard loaded.configuration == nil else {
@@ -102,7 +108,7 @@ struct ConfigurationOption: ParsableArguments {
         return partial
     }
 
-    /// A configuration of nothing but the store that an option names.
+    /// A configuration that contains only the store named by an option.
     private var namedStore: SelfhealConfiguration? {
         var sources = ConfigurationSources.here
         sources.settings = self.layers.settings.filter { $0.hasPrefix("store.folder=") }
@@ -117,7 +123,9 @@ struct ConfigurationOption: ParsableArguments {
         try self.report(self.loadFiles(leavingOutIncompleteChannels: true))
     }
 
-    /// The configuration's files with all that is wrong with them; exit status 2 when there is none.
+    /// Loads the configuration files with their diagnostics.
+    ///
+    /// Exits with status 2 if there is no file.
     func loadFiles(
         leavingOutIncompleteChannels: Bool = false,
         environment: String? = nil
@@ -139,7 +147,7 @@ struct ConfigurationOption: ParsableArguments {
         }
     }
 
-    /// Says on standard error what is wrong, and ends with status 1 when it cannot be used.
+    /// Prints the diagnostics to standard error, and exits with status 1 if the configuration is unusable.
     func report(
         _ loaded: LoadedConfiguration
     ) throws -> (configuration: SelfhealConfiguration, incomplete: [IncompleteChannel]) {
@@ -154,7 +162,7 @@ struct ConfigurationOption: ParsableArguments {
 }
 
 extension ConfigurationSources {
-    /// This process's environment, and the files of this machine.
+    /// The process environment and the local file system.
     static var here: Self {
         Self(environment: Environment.all) { path in
             TextFile.readStored(path).mapError { Unreadable(reason: $0.reason, isMissing: $0.isMissing) }

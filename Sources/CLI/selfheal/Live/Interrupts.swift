@@ -4,14 +4,18 @@
 import Dispatch
 import Glibc
 
-/// Signals while somebody looks on at a run.
+/// Handles signals while the user follows a run.
 ///
-/// The first Ctrl-C cancels the run. The second, and SIGTERM, end this process and leave the run as it is.
+/// The first Ctrl-C cancels the run. A second Ctrl-C or SIGTERM exits this process and leaves the run as it is.
 final class Interrupts: @unchecked Sendable {
-    /// Only the signal's own queue touches it.
+    /// The number of interrupts.
+    ///
+    /// Only accessed on the signal's queue.
     private var count = 0
 
-    /// Listens until its sources are cancelled; `cancel` cancels the run and says what becomes of it, `leave` what there is to say when it is left.
+    /// Handles signals until the returned sources are cancelled.
+    ///
+    /// `cancel` cancels the run and returns a status message. `leave` returns the message to print on detaching.
     static func listen(
         cancel: @escaping @Sendable () async -> String,
         leave: @escaping @Sendable () -> String
@@ -23,10 +27,11 @@ final class Interrupts: @unchecked Sendable {
             source.setEventHandler {
                 guard number == SIGINT, reached.next() == 1 else {
                     Terminal.say("\n\(leave())")
-                    // Not `exit`: it would take down what other threads are using. The journal is on disk already.
+                    // Avoid `exit`, which would tear down state that other threads are using. The journal is already on
+                    // disk.
                     _exit(130)
                 }
-                // Who cancels answers no question.
+                // A user who cancels will not answer the prompt.
                 Terminal.endPrompt()
                 Task { Terminal.say("\n\(await cancel())") }
             }

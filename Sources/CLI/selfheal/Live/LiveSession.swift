@@ -15,7 +15,8 @@ import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
 
-/// One run in the foreground: an engine of its own, live progress, Ctrl-C, and approvals at the terminal.
+/// Executes one run in the foreground, with its own engine, live progress, Ctrl-C handling and approvals at the
+/// terminal.
 struct LiveSession {
     let engine: Engine
     private let printer: ProgressPrinter
@@ -32,7 +33,9 @@ struct LiveSession {
         }
     }
 
-    /// Refuses to start a runbook of which another run rests: it may have commands in flight, and would later go on from what is no longer so.
+    /// Refuses to start a runbook that has an interrupted run.
+    ///
+    /// That run may have commands in flight, and would later resume from stale state.
     func refuseSecond(of runbook: String) async throws {
         let unfinished: [RunSummary]
         let doubtful: LeftInDoubt?
@@ -75,7 +78,7 @@ struct LiveSession {
         Terminal.say("run \(binding.run): \(binding.plan.title)")
     }
 
-    /// The run that was named, else the only one that has not ended.
+    /// Returns the named run, or else the only unfinished run.
     func runToResume(_ prefix: String?) async throws -> RunID {
         do {
             if let prefix {
@@ -96,7 +99,9 @@ struct LiveSession {
         throw ExitCode.answerIsNo
     }
 
-    /// Drives the run to its end and exits with what it came to; *despite doubt* it begins although an earlier run left something in doubt.
+    /// Drives the run to its end and exits with its status.
+    ///
+    /// With `despiteDoubt`, the run starts even if an earlier run left a step in doubt.
     func finish(_ run: RunID, despiteDoubt: Bool = false) async throws {
         await StoreState(configuration: self.engine.configuration).mentionFreeze()
         let interrupts = self.listenForInterrupts(run)
@@ -138,7 +143,10 @@ struct LiveSession {
         throw described.isAnswer ? ExitCode.answerIsNo : ExitCode.weFailed
     }
 
-    /// The first Ctrl-C cancels and says what is in flight; the second leaves the run as it is, to be resumed.
+    /// Installs the signal handlers.
+    ///
+    /// The first Ctrl-C cancels the run and lists the commands in flight. The second exits and leaves the run to be
+    /// resumed.
     private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
         Interrupts.listen { [engine = self.engine] in
             let request = OperatorRequest.cancel(run: run.text, because: "Ctrl-C")

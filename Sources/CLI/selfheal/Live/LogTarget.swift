@@ -7,19 +7,20 @@ import SelfhealConfiguration
 import SelfhealDaemon
 import Synchronization
 
-/// Where the log goes: standard output, or a file that may be moved away at any time.
+/// The log destination: standard output, or a file that may be moved at any time.
 ///
-/// Whoever rotates it moves it, and the next line begins a new one of the same name; no signal is needed. With a limit we do that ourselves.
+/// After an external tool rotates the file, the next line creates a new one with the same name, so no signal is needed.
+/// If a size limit is set, this class rotates the file itself.
 final class LogTarget: Sendable {
     struct Failure: Error {
         let text: String
     }
 
-    /// Apart from the file, so that whoever changes them waits for no disk and no pipe.
+    /// The settings, locked separately from the file so that changing them never blocks on a disk or a pipe.
     private let settings = Mutex(LogSettings())
     private let file = Mutex<Int32?>(nil)
 
-    /// Makes sure that a log could be written so, by beginning its file.
+    /// Checks that a log can be written with these settings by creating its file.
     static func prepare(_ settings: LogSettings) throws(Failure) {
         guard let path = settings.file else {
             return
@@ -48,7 +49,7 @@ final class LogTarget: Sendable {
         }
         self.file.withLock { file in
             Self.rotate(path, settings)
-            // As long as there can be no new one, the old one goes on.
+            // Keep writing to the old file until a new one can be opened.
             if !Self.isSame(path, file), let fresh = Self.open(path) {
                 _ = file.map(close)
                 file = fresh
@@ -57,7 +58,7 @@ final class LogTarget: Sendable {
         }
     }
 
-    /// A full file becomes `PATH.1`, that one `PATH.2`, and the last one goes.
+    /// Rotates a full file to `PATH.1`, moves `PATH.1` to `PATH.2` and so on, and deletes the oldest.
     private static func rotate(_ path: String, _ settings: LogSettings) {
         var status = stat()
         guard let limit = settings.limitBytes, stat(path, &status) == 0, status.st_size >= limit else {

@@ -14,14 +14,16 @@ import RunbookYAML
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// A runbook with a plan, and the parameters and the configuration that it is to run with.
+/// A compiled runbook with the parameters and the configuration for a run.
 struct PreparedRun {
     let binding: RunBinding
     let preview: PlanPreview
 
-    /// Binds the runbook, and ends with status 2 and all that does not fit before anything is started.
+    /// Binds the runbook.
     ///
-    /// A plan that is only shown needs no secrets: they are covered in it.
+    /// If preflight checks fail, prints all problems and exits with status 2 before anything starts.
+    ///
+    /// A plan that is only displayed needs no secrets, because they are masked in it.
     static func load(
         _ path: String,
         run: RunID,
@@ -51,7 +53,7 @@ struct PreparedRun {
         return PreparedRun(binding: binding, preview: preview)
     }
 
-    /// The plan with the settings of the configuration, or status 2 and what is wrong with them.
+    /// Returns the plan with the configuration's settings applied, or prints their errors and exits with status 2.
     static func settle(_ plan: Plan, by configuration: SelfhealConfiguration) throws -> Plan {
         let settled = ResolvedPlan(plan, by: configuration)
         if !settled.diagnostics.isEmpty {
@@ -71,7 +73,9 @@ struct PreparedRun {
         return settled.plan
     }
 
-    /// Ends with status 2 and all that does not fit of a plan that nobody starts now.
+    /// Runs the preflight checks for a plan that is not being started.
+    ///
+    /// If any fails, prints all problems and exits with status 2.
     static func expectFit(
         of plan: Plan,
         in runbook: RunbookFile,

@@ -8,16 +8,18 @@ import RunReports
 import RunVocabulary
 import Synchronization
 
-/// Shows a run while it happens, on standard error.
+/// Prints the progress of a run to standard error.
 final class ProgressPrinter: RunObserver {
     private struct State {
         var timeline: Timeline?
         var startedAt: Instant?
-        /// What came of a line that has not ended, by command and stream.
+        /// The buffered text of unterminated lines, by command and stream.
         var unfinished: [String: String] = [:]
     }
 
-    /// What a terminal is shown of a line; a command may print megabytes without a newline.
+    /// The maximum displayed length of a line.
+    ///
+    /// A command may print megabytes without a newline.
     private static let longestLine = 4_096
 
     private let state = Mutex(State())
@@ -28,7 +30,7 @@ final class ProgressPrinter: RunObserver {
         self.isQuiet = isQuiet
     }
 
-    /// Counts the time of a run that is taken up again from its own beginning.
+    /// Measures elapsed time from the original start of a resumed run.
     func count(from start: Instant) {
         self.state.withLock { $0.startedAt = start }
     }
@@ -53,7 +55,7 @@ final class ProgressPrinter: RunObserver {
             state.unfinished[stream] = rest.isEmpty ? nil : String(rest.suffix(Self.longestLine))
             return (lines, state.timeline?.target(of: output.effect))
         }
-        // What stands before the bar is as wide as the times above it, unless a name is longer.
+        // Align the text before the bar with the timestamps above it, unless the host name is longer.
         let name = host?.text ?? ""
         let margin = String(repeating: " ", count: max(1, 14 - name.count)) + name
         for line in lines {

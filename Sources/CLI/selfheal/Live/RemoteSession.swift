@@ -14,14 +14,14 @@ import SelfhealEngine
 import SocketAPI
 import Synchronization
 
-/// A run that the daemon of the store carries out, looked on at from here.
+/// Follows a run that the store's daemon executes.
 ///
-/// It is the daemon's run: whatever becomes of this process, it goes on.
+/// The daemon owns the run, which continues even if this process exits.
 final class RemoteSession: Sendable {
     private let configuration: SelfhealConfiguration
     private let line: OperatorClient
     private let printer: ProgressPrinter
-    /// The run as its events have left it, once it has begun.
+    /// The run's state, rebuilt from its events, or `nil` until the run starts.
     private let machine: Mutex<RunMachine?> = Mutex(nil)
 
     init(_ configuration: SelfhealConfiguration, isQuiet: Bool) {
@@ -30,7 +30,7 @@ final class RemoteSession: Sendable {
         self.printer = ProgressPrinter(isQuiet: isQuiet)
     }
 
-    /// What has to end with the looking on.
+    /// The resources to cancel when the session stops following the run.
     private struct ViewerTasks {
         var interrupts: [any DispatchSourceSignal] = []
         var asking: Task<Void, Never>?
@@ -43,14 +43,18 @@ final class RemoteSession: Sendable {
         }
     }
 
-    /// Whether a daemon has the store: nobody else can say why something starts.
+    /// Returns whether a daemon owns the store.
+    ///
+    /// Only a daemon answers the `why` request.
     func isWatched() async -> Bool {
         (try? await self.line.send(.why(runbook: nil)))?.isDone ?? false
     }
 
-    /// Hands the run to whoever watches the store, and looks on until its end; returns when nobody watches, and nothing was done.
+    /// Submits the run to the store's daemon and follows it to its end.
     ///
-    /// - Throws: the exit status that the run came to.
+    /// Returns without doing anything if no daemon is running.
+    ///
+    /// - Throws: The run's exit status.
     func handOver(_ binding: RunBinding, source: String, isAnyway: Bool) async throws {
         let order = ManualRunOrder(
             plan: binding.plan,
@@ -87,7 +91,7 @@ final class RemoteSession: Sendable {
         }
     }
 
-    /// Says whether the engine takes runs at all.
+    /// Handles an update, and returns whether the engine accepts runs.
     private func hear(_ news: RunProgress, _ company: inout ViewerTasks) throws -> Bool {
         switch news {
         case .began(let binding, let freeze):
@@ -122,7 +126,7 @@ final class RemoteSession: Sendable {
         self.machine.withLock { $0?.binding.run } ?? "none"
     }
 
-    // MARK: News
+    // MARK: Updates
 
     private func began(_ binding: RunBinding, _ freeze: String?) {
         self.machine.withLock { $0 = RunMachine(binding: binding) }
@@ -133,7 +137,7 @@ final class RemoteSession: Sendable {
         }
     }
 
-    /// What follows from an event the same machine finds out here as there.
+    /// Applies an event to the local state machine, which derives the same effects as the daemon's.
     private func happened(_ record: EventRecord) throws {
         let event = try RunEvent(record)
         let effects = try self.machine.withLock { try $0?.handle(event) } ?? []
@@ -152,7 +156,7 @@ final class RemoteSession: Sendable {
         throw outcome == .succeeded || outcome == .notNeeded ? ExitCode.success : ExitCode.answerIsNo
     }
 
-    // MARK: People
+    // MARK: Approvers
 
     private func approvals(of run: RunID) -> TerminalApprovals {
         TerminalApprovals(
@@ -163,7 +167,9 @@ final class RemoteSession: Sendable {
         )
     }
 
-    /// The first Ctrl-C cancels the run, the second looks away; so does SIGTERM.
+    /// Installs the signal handlers.
+    ///
+    /// The first Ctrl-C cancels the run. A second Ctrl-C or SIGTERM detaches from it.
     private func listenForInterrupts(_ run: RunID) -> [any DispatchSourceSignal] {
         Interrupts.listen {
             let answer = try? await self.line.send(.cancel(run: run.text, because: "Ctrl-C"))

@@ -13,16 +13,18 @@ import SelfhealDaemon
 import SelfhealEngine
 import Synchronization
 
-/// The files that a daemon works from: the configuration, and the runbooks that may start.
+/// The daemon's input files: the configuration and the runbooks that it may start.
 final class ServiceFiles: Sendable {
     private struct Found {
-        /// What the configuration was put together from, or would be if it were there.
+        /// The files that make up the configuration, including those that would be read if they existed.
         var configuration: [String]
         var runbooks: [String] = []
         var requests = 0
-        /// Whether something is watched already, which goes on if a change is wrong.
+        /// Whether monitoring has started.
+        ///
+        /// It continues with the old files if a change is invalid.
         var isWatching = false
-        /// What rehearsals said, by what was rehearsed.
+        /// Cached simulation results, keyed by their input.
         var trials: [String: String?] = [:]
     }
 
@@ -36,10 +38,10 @@ final class ServiceFiles: Sendable {
         self.found = Mutex(Found(configuration: [configuration.resolvedPath]))
     }
 
-    /// Finds out which files there are to wait for, and how they are before any of them is read for good: what is changed while they are read is
-    /// then noticed, and read again.
+    /// Finds the files to watch and records their state before they are loaded, so that a change during loading is
+    /// noticed and causes a reload.
     ///
-    /// A pipe can be read only once, and nobody changes it.
+    /// A pipe can be read only once and does not change.
     func firstState() -> String {
         var status = stat()
         if stat(self.configuration.resolvedPath, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
@@ -53,15 +55,15 @@ final class ServiceFiles: Sendable {
         return self.state
     }
 
-    /// Somebody wants everything read again.
+    /// Requests a reload of all files.
     func lookAgain() {
         self.found.withLock { $0.requests += 1 }
     }
 
-    /// Another text when one of the files is another one, or somebody asked.
+    /// A fingerprint that changes when a file changes or a reload is requested.
     var state: String {
         let found = self.found.withLock { $0 }
-        // A runbook's tests decide whether it may start without asking.
+        // A runbook's tests determine whether it may start without approval.
         let files = found.configuration + found.runbooks + found.runbooks.compactMap(TestFiles.beside)
         return files.map { "\($0)\t\(Self.mark($0))" }.joined(separator: "\n") + "\n\t\(found.requests)"
     }
@@ -74,13 +76,15 @@ final class ServiceFiles: Sendable {
         return "\(status.st_ino) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
     }
 
-    /// Everything anew, or what is wrong with it on standard error.
+    /// Reloads all files, or prints their errors to standard error.
     func load() throws -> (SelfhealConfiguration, [Daemon.Runbook]) {
         let configuration = try self.loadConfiguration()
         return (configuration, try self.runbooks(of: configuration))
     }
 
-    /// The configuration, or what is wrong with it; either way the files that it names are the ones to wait for.
+    /// Loads the configuration or reports its errors.
+    ///
+    /// In both cases, the files that it names become the watched files.
     func loadConfiguration() throws -> SelfhealConfiguration {
         let loaded = try self.configuration.loadFiles()
         self.found.withLock { $0.configuration = loaded.sought }
@@ -89,7 +93,9 @@ final class ServiceFiles: Sendable {
 
     // MARK: Runbooks
 
-    /// The runbooks of the configuration, or everything that keeps one of them from being started by itself, and exit status 2.
+    /// Loads the configured runbooks.
+    ///
+    /// If any cannot be started automatically, prints all reasons and exits with status 2.
     func runbooks(of configuration: SelfhealConfiguration) throws -> [Daemon.Runbook] {
         var loaded: [Daemon.Runbook] = []
         var isWrong = false
@@ -152,7 +158,9 @@ final class ServiceFiles: Sendable {
         )
     }
 
-    /// Why a runbook that would start by itself has to ask first: it is rehearsed when it or its tests are new.
+    /// Returns the reason why an automatic runbook needs approval, if any.
+    ///
+    /// The runbook is simulated whenever it or its tests change.
     private func objection(to plan: Plan, at path: String, _ configuration: SelfhealConfiguration) -> String? {
         let tests = TestFiles.beside(path).flatMap { access($0, F_OK) == 0 ? $0 : nil }
         let key = "\(plan.digest) \(tests.map(Self.mark) ?? "") \(configuration.inventory.nodes.map(\.name.text))"

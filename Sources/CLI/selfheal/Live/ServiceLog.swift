@@ -12,7 +12,7 @@ import Synchronization
 
 extension LogSettings.Format: ExpressibleByArgument {}
 
-/// How entries of the daemon's log look.
+/// Formats entries of the daemon's log.
 struct LogText: Sendable {
     let format: LogSettings.Format
     let usesColour: Bool
@@ -30,7 +30,9 @@ struct LogText: Sendable {
     }
 }
 
-/// Puts what happens in a run into the daemon's log; the words for it are found while the run goes on.
+/// Writes the events of a run to the daemon's log.
+///
+/// They are formatted without blocking the run.
 final class ServiceObserver: RunObserver {
     private let run: RunID
     private let log: LogBuffer
@@ -50,7 +52,9 @@ final class ServiceObserver: RunObserver {
         self.write { $0.lines(for: effect, at: moment) }
     }
 
-    /// What commands print is in the journal ('selfheal show').
+    /// Command output is not logged.
+    ///
+    /// It is in the journal (`selfheal show`).
     func printed(_ output: CommandOutput, in run: RunID) {}
 
     private func write(_ lines: @escaping @Sendable (inout Timeline) -> [Timeline.Line]) {

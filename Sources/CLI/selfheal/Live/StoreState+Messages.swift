@@ -7,14 +7,14 @@ import RunStorage
 import SelfhealEngine
 
 extension StoreState {
-    /// Says on standard error that everything is held back, if it is.
+    /// Prints the active freeze, if any, to standard error.
     func mentionFreeze() async {
         if let freeze = await self.freeze() {
             Terminal.say("\(freeze); commands that change anything are blocked until 'selfheal unfreeze'")
         }
     }
 
-    /// What the engine is that has the store, and what to do about it.
+    /// Describes the engine that owns the store and what the user can do about it.
     func holder() async -> String {
         guard let process = self.engine else {
             return "that engine has exited in the meantime; try again"
@@ -33,7 +33,7 @@ extension StoreState {
             + "'selfheal cancel \(run.id)'"
     }
 
-    /// The command line of a process; nothing where it cannot be read.
+    /// Returns the command line of a process, or an empty array if it cannot be read.
     private static func words(of process: Int32) -> [String] {
         guard case .success(let bytes) = TextFile.read("/proc/\(process)/cmdline") else {
             return []

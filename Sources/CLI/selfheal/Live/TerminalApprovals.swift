@@ -10,14 +10,14 @@ import SelfhealConfiguration
 import SelfhealEngine
 import SocketAPI
 
-/// Asks the person at the terminal when a gate opens that they may answer.
+/// Prompts the user at the terminal when a gate opens that they may answer.
 struct TerminalApprovals {
     private static let interval = Duration.milliseconds(200)
 
     let run: RunID
     /// The user at the terminal.
     let person: Principal
-    /// The gates of the run that are open.
+    /// Returns the run's open gates.
     let gates: @Sendable () async -> [Gate]
     let answer: @Sendable (OperatorRequest) async throws -> OperatorAnswer
 
@@ -33,7 +33,7 @@ struct TerminalApprovals {
         self.answer = answer
     }
 
-    /// Of a run that is driven in this process.
+    /// Creates an instance for a run that this process executes.
     init(engine: Engine, run: RunID) {
         self.init(
             run: run,
@@ -43,7 +43,9 @@ struct TerminalApprovals {
         )
     }
 
-    /// Nothing when nobody sits at a terminal: then others answer with `selfheal approve`.
+    /// Starts prompting.
+    ///
+    /// Returns `nil` if the session is not interactive, in which case approvers use `selfheal approve`.
     func start() -> Task<Void, Never>? {
         guard Terminal.isInteractive else {
             return nil
@@ -76,7 +78,7 @@ struct TerminalApprovals {
         }
         var answer: String?
         repeat {
-            // The second time it is clear that a word alone was not understood.
+            // When asking again, explain which answers are accepted.
             let plea =
                 answer == nil ? "" : "Please answer 'yes' or 'no', or press Ctrl-D to leave it to other approvers. "
             Terminal.prompt("\(plea)Approve '\(gate.step)' as \(self.person.name)? [yes/no] ")
@@ -108,7 +110,7 @@ struct TerminalApprovals {
         }
     }
 
-    /// Takes the question back when others have answered it.
+    /// Withdraws the prompt when other approvers have closed the gate.
     private func endPromptWhenClosed(_ step: StepKey) async {
         while !Task.isCancelled {
             try? await Task.sleep(for: Self.interval)
@@ -119,7 +121,7 @@ struct TerminalApprovals {
         }
     }
 
-    /// One line, read on a thread of its own: nothing else may wait for a person's fingers.
+    /// Reads one line on a dedicated thread, so that waiting for input blocks nothing else.
     private static func readLine() async -> String? {
         await withCheckedContinuation { continuation in
             Thread.detachNewThread {

@@ -5,20 +5,24 @@ import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
-/// Something that somebody else saw, and sent to us.
+/// An alert, webhook delivery or cron occurrence that can trigger a run.
 package struct Alert: Hashable, Sendable {
     package let kind: PlanAlert.Kind
     package let name: String
-    /// In the order of their names, which are distinct.
+    /// The labels, sorted by their unique names.
     package let labels: [PlanAlert.Pair]
     package let isFiring: Bool
-    /// When it began, as its sender says; the same alert that begins anew is another incident.
+    /// The start time reported by the sender.
+    ///
+    /// The same alert with a new start time is a new incident.
     package let began: String
-    /// When it was over, as its sender says.
+    /// The end time reported by the sender.
     var ended = ""
     /// The time from its arrival to its `endsAt`, if the sender of a firing alert sets one.
     package var validFor: Milliseconds?
-    /// What it is about: the same name and labels give the same text, whoever sends them.
+    /// The deduplication key.
+    ///
+    /// It depends only on the name and labels, not on the sender.
     package let subject: String
 
     package init(kind: PlanAlert.Kind, name: String, labels: [String: String], isFiring: Bool, began: String) {
@@ -32,7 +36,9 @@ package struct Alert: Hashable, Sendable {
         self.subject = (kind == .cron ? Self.cronMark : "") + String(digest.hexadecimal.prefix(32))
     }
 
-    /// Whether this word that something is over is about what began then: one that comes late says nothing of the next incident.
+    /// Whether this resolution applies to the incident that started at `began`.
+    ///
+    /// A late resolution does not end the next incident.
     package func ends(whatBegan began: String) -> Bool {
         guard self.kind == .alert, let other = CELTimestamp(parsing: began),
             let end = [self.began, self.ended].compactMap(CELTimestamp.init(parsing:)).max()
@@ -42,12 +48,15 @@ package struct Alert: Hashable, Sendable {
         return other <= end
     }
 
-    /// Begins the subject of a time, and of nothing else: it is no hexadecimal digit.
+    /// The subject prefix of cron occurrences.
+    ///
+    /// It is not a hexadecimal digit, so no other subject starts with it.
     package static let cronMark = "t"
 
-    /// What a run is about that a trigger starts for it: the values that the runbook gets.
+    /// Returns the subject of the run that `trigger` starts for this alert, derived from the parameter values.
     ///
-    /// Nothing when it gets none, since that is all of the runbook. Labels that the runbook does not read make no difference to what it does, and so none to how often it may.
+    /// Returns `nil` if the trigger passes no parameters, because the run then concerns the whole runbook. Labels that
+    /// the runbook does not read affect neither its behaviour nor its rate limits.
     package func concern(for trigger: PlanAlert, of plan: Plan, nodes: NodeParameters) -> String? {
         guard self.kind != .cron, !trigger.parameters.isEmpty else {
             return nil
@@ -79,18 +88,20 @@ package struct Alert: Hashable, Sendable {
             && trigger.labels.allSatisfy { self.label($0.name) == $0.value }
     }
 
-    /// Begins the identifier of a delivery that its sender named.
+    /// The prefix of a delivery identifier that the sender chose.
     package static let keyMark = "key:"
 
-    /// The delivery, where its sender named it: the same one again is the same, whatever else is in it.
+    /// The deduplication scope of a webhook delivery with a sender-chosen identifier.
+    ///
+    /// A repeated identifier is a duplicate regardless of the content.
     package var delivery: String? {
         self.kind == .webhook && self.began.hasPrefix(Self.keyMark) ? self.name : nil
     }
 
-    /// For people: `alert KafkaBrokerDown (instance=kafka1:9092)`.
+    /// A human-readable form, such as `alert KafkaBrokerDown (instance=kafka1:9092)`.
     package var text: String {
         if self.kind == .cron {
-            // The rest tells apart two hours that clocks show alike.
+            // The remainder only distinguishes the repeated hour at the end of daylight saving time.
             let time = self.began.split(separator: " ").prefix(2).joined(separator: " ")
             return "'cron: \(self.name)' (\(self.label(PlanAlert.timezoneLabel) ?? "UTC")), due at \(time),"
         }
@@ -103,11 +114,13 @@ package struct Alert: Hashable, Sendable {
     private static let valueShown = 60
 }
 
-/// An alert that is in the store and was not acted upon.
+/// A persisted alert that has not been handled yet.
 package struct AcceptedAlert: Hashable, Sendable {
-    /// Its place in the store.
+    /// The alert's sequence number in the store.
     package var number: Int64
-    /// The runbook that it asks for; an alert that fits two of them is accepted for each.
+    /// The runbook that it triggers.
+    ///
+    /// An alert that matches two runbooks is accepted once for each.
     package var runbook: String
     package var alert: Alert
     package var at: Instant
@@ -124,7 +137,8 @@ package struct AcceptedAlert: Hashable, Sendable {
 }
 
 extension Plan {
-    /// What a run with these parameters is about that a condition starts, as for an alert; nothing unless every condition gives some.
+    /// Returns the subject of a condition-triggered run with these parameters, or `nil` unless every condition passes
+    /// parameters.
     package func concern(ofConditionWith parameter: (_ name: String) -> String?) -> String? {
         guard !self.triggers.isEmpty, self.triggers.allSatisfy({ $0.parameters != nil }) else {
             return nil

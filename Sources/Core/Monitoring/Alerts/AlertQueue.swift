@@ -4,21 +4,21 @@
 import RunPlan
 import RunVocabulary
 
-/// Alerts that nobody has acted upon, for each runbook in the order in which they came.
+/// The unhandled alerts of each runbook, in arrival order.
 ///
-/// How many there can be is limited where they are accepted.
+/// The queue's size is limited where alerts are accepted.
 struct AlertQueue: Hashable, Sendable {
     struct Waiting: Hashable, Sendable {
         var accepted: AcceptedAlert
         let trigger: PlanAlert
         let subject: String
-        /// What the run for it will be about; nothing when that is all of its runbook.
+        /// The subject of the run that it will start, or `nil` for the whole runbook.
         let concern: String?
         /// The texts that its labels give to parameters, with hosts replaced by node names.
         let values: [String: String]
-        /// Until when it may be called off.
+        /// The end of the period in which the alert can be inhibited.
         let patientUntil: Instant?
-        /// Before then there is no use in looking at it again.
+        /// The earliest time at which to evaluate the alert again.
         var restsUntil: Instant?
 
         init(accepted: AcceptedAlert, trigger: PlanAlert, of runbook: WatchedRunbook) {
@@ -100,12 +100,12 @@ struct AlertQueue: Hashable, Sendable {
         self.lines.compactMap { $0.value.count > count ? $0.key : nil }
     }
 
-    /// When the one came that has waited longest.
+    /// Returns the arrival time of the oldest waiting alert.
     func firstCame(for runbook: String) -> Instant? {
         self.lines[runbook]?.first?.accepted.at
     }
 
-    /// The first one behind a place that does not rest, nor waits for the end of a run about the same.
+    /// Returns the first alert from index `place` on that is not deferred and has no active run with the same subject.
     func next(for runbook: String, from place: Int, at moment: Instant, busy: Set<String>) -> (Int, Waiting)? {
         guard let line = self.lines[runbook], place < line.count else {
             return nil
@@ -130,18 +130,20 @@ struct AlertQueue: Hashable, Sendable {
         }
     }
 
-    /// Everything in line, in the order in which it came, and the line is empty.
+    /// Removes and returns all alerts, in arrival order.
     mutating func takeAll() -> [AcceptedAlert] {
         defer { self.lines = [:] }
         return self.lines.values.flatMap { $0.map(\.accepted) }.sorted { $0.number < $1.number }
     }
 
-    /// When the first that still rests is to be looked at again; who has rested and waits for the end of a run is woken by that.
+    /// Returns the earliest time at which a deferred alert is due.
+    ///
+    /// Alerts that wait for a run are reevaluated when that run ends.
     func wakeAt(for runbook: String, after moment: Instant) -> Instant? {
         self.lines[runbook]?.compactMap(\.restsUntil).filter { $0 > moment }.min()
     }
 
-    /// Takes out what of a runbook is so.
+    /// Removes and returns the runbook's alerts that match the predicate.
     mutating func remove(for runbook: String, _ isSo: (Waiting) -> Bool) -> [Waiting] {
         guard let line = self.lines[runbook] else {
             return []
@@ -154,7 +156,7 @@ struct AlertQueue: Hashable, Sendable {
         return removed
     }
 
-    /// Takes out what is over.
+    /// Removes and returns the waiting alerts that `alerts` resolve.
     mutating func remove(endedBy alerts: [Alert]) -> [Waiting] {
         let ends = Dictionary(grouping: alerts, by: \.subject)
         return self.lines.keys.sorted().flatMap { runbook in

@@ -5,9 +5,11 @@ import CELExpressions
 import RunPlan
 package import RunVocabulary
 
-/// Reads what is sent to us; whoever sends it is not trusted with more than a few bytes and levels.
+/// Parses incoming alerts and webhooks.
+///
+/// The input is untrusted, so its size and depth are limited.
 package enum AlertReader {
-    /// Why a message was not taken, for its sender.
+    /// The reason that a message was rejected, for the response to its sender.
     package struct Refusal: Error, Hashable, Sendable {
         package let message: String
 
@@ -133,10 +135,12 @@ package enum AlertReader {
         return read
     }
 
-    /// What was posted to a webhook of ours: every text, number and truth value at the top is a label.
+    /// Parses a webhook body.
     ///
-    /// `status: resolved` ends what the same labels began. The identifier tells one delivery from the next; the same one again is the
-    /// same delivery.
+    /// Every top-level string, number and Boolean becomes a label.
+    ///
+    /// `status: resolved` resolves the alert with the same labels. Deliveries with the same `identifier` are
+    /// duplicates.
     package static func webhook(_ name: String, _ body: [UInt8], identifier: String) throws(Refusal) -> Alert {
         var labels: [String: String] = [:]
         var isFiring = true
@@ -186,7 +190,7 @@ package enum AlertReader {
                     "\(place): the label '\(name.prefix(60))' is longer than \(self.labelBytes) bytes"
                 )
             }
-            // The store keeps text, and text of ours has no zero byte.
+            // The store keeps labels as text, which must not contain a zero byte.
             guard !name.utf8.contains(0), !value.utf8.contains(0) else {
                 throw Refusal("\(place): the label '\(name.prefix(60).filter { $0 != "\0" })' contains a zero byte")
             }

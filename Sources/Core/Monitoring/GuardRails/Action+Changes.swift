@@ -6,9 +6,10 @@ package import RunPlan
 package import RunVocabulary
 
 extension Action {
-    /// What counts as changed by it; nothing for what only reads, and for commands on the engine's own machine.
+    /// Returns the target that the action changes, or `nil` for read-only actions and local commands.
     ///
-    /// A request changes the node that it is sent to. A host that is no node of the inventory is a target all the same, and counts by its name.
+    /// A request changes the node that it is sent to. A host outside the inventory also counts as a target, under its
+    /// host name.
     package func changedTarget(in inventory: Inventory) -> NodeName? {
         guard self.effectClass.changesTheWorld else {
             return nil
@@ -19,7 +20,9 @@ extension Action {
         return self.changedNodes(in: inventory).first?.name ?? NodeName(request.host)
     }
 
-    /// The same as nodes; of those that share the host of a request one of each kind, for nobody can tell which is meant.
+    /// Returns the nodes that the action changes.
+    ///
+    /// If several nodes share a request's host, the intended one is ambiguous, so one node of each kind is returned.
     package func changedNodes(in inventory: Inventory) -> [Node] {
         guard case .request(let request) = self.command else {
             return self.changedTarget(in: inventory).flatMap { inventory[$0] }.map { [$0] } ?? []
@@ -32,7 +35,7 @@ extension Action {
 }
 
 extension Action.Request {
-    /// The host in the address, without user, port and brackets.
+    /// The URL's host, without user, port or brackets.
     fileprivate var host: String {
         let afterScheme = self.url.firstRange(of: "://").map { self.url[$0.upperBound...] } ?? self.url[...]
         let authority = afterScheme.prefix { !"/?#".contains($0) }

@@ -7,8 +7,9 @@ package import RunVocabulary
 
 /// Decides whether the guard rails allow an action of one run.
 ///
-/// The live engine, the simulator and the dry run all follow the same steps: announce the action in the ``ChangeLedger``, carry out its
-/// ``checks(for:)``, call ``admit(_:given:ledger:)``, and call ``finish(_:wasSent:at:ledger:)`` whether or not the action was sent.
+/// The live engine, the simulator and the dry run all follow the same steps: announce the action in the
+/// ``ChangeLedger``, execute its ``checks(for:)``, call ``admit(_:given:ledger:)``, and call
+/// ``finish(_:wasSent:at:ledger:)`` whether or not the action was sent.
 package struct Admission: Sendable {
     /// The probes that must run right before an action.
     package struct Checks: Hashable, Sendable {

@@ -4,12 +4,14 @@
 package import RunPlan
 package import RunVocabulary
 
-/// How many targets may be changed; no runbook can switch this off, and only the configuration sets it.
+/// The blast-radius limits: how many targets may be changed.
+///
+/// Only the configuration sets them, and runbooks cannot disable them.
 package struct BlastRadiusLimits: Hashable, Sendable {
     package var perRun: Int?
-    /// Of one rack, or of one datacenter where the rack is not known.
+    /// The limit for one rack, or for one datacenter if the rack is unknown.
     package var perDomain: Int?
-    /// What holds for all runs together, whoever started them.
+    /// The limits for all runs together, both manual and triggered.
     package var together: SharedBlastRadiusLimits?
 
     package init(perRun: Int? = nil, perDomain: Int? = nil, together: SharedBlastRadiusLimits? = nil) {
@@ -18,20 +20,20 @@ package struct BlastRadiusLimits: Hashable, Sendable {
         self.together = together
     }
 
-    /// What holds for a run that nobody asked for: there is a limit, also where the configuration says none.
+    /// The limits for an unattended run, which include defaults where the configuration sets none.
     package var unattended: BlastRadiusLimits {
         var together = self.together ?? SharedBlastRadiusLimits()
         together.targets = together.targets ?? max(20, self.perRun ?? 0)
         return BlastRadiusLimits(perRun: self.perRun ?? 10, perDomain: self.perDomain ?? 5, together: together)
     }
 
-    /// What fails together with a node, as far as the configuration says.
+    /// Returns a node's configured failure domain.
     package static func domain(of node: Node) -> String? {
         let parts = [node.datacenter, node.rack].filter { !$0.isEmpty }
         return parts.isEmpty ? nil : parts.joined(separator: "/")
     }
 
-    /// Why one run must not change one more target, if it must not.
+    /// Returns the reason that a run must not change another target, or `nil`.
     package func refusal(of target: NodeName, after touched: Set<NodeName>, in inventory: Inventory) -> String? {
         if let most = self.perRun, touched.count >= most {
             return
@@ -48,7 +50,7 @@ package struct BlastRadiusLimits: Hashable, Sendable {
                 + "limit per failure domain is \(most)"
     }
 
-    /// For `plan`; nothing when there is no limit.
+    /// A description for `plan`, or `nil` if there is no limit.
     package var text: String? {
         var parts = [
             self.perRun.map { "\($0.counted("target")) per run" },
@@ -66,7 +68,7 @@ package struct BlastRadiusLimits: Hashable, Sendable {
     }
 }
 
-/// How many targets all runs together may change within a time.
+/// The number of targets that all runs together may change within a time window.
 package struct SharedBlastRadiusLimits: Hashable, Sendable {
     package var targets: Int?
     package var perDomain: Int?
@@ -78,7 +80,9 @@ package struct SharedBlastRadiusLimits: Hashable, Sendable {
         self.window = window
     }
 
-    /// Why one more target must not be changed now, if it must not; `touched` says when each was last changed.
+    /// Returns the reason that another target must not be changed now, or `nil`.
+    ///
+    /// `touched` holds the time of each target's last change.
     package func refusal(
         of target: NodeName,
         after touched: [NodeName: Instant],
@@ -100,7 +104,7 @@ package struct SharedBlastRadiusLimits: Hashable, Sendable {
     }
 
     private func text(_ touched: [NodeName: Instant], _ place: String, _ most: Int, at moment: Instant) -> String {
-        // One more may be changed when as many are left as may be, less one.
+        // Another target may be changed once only `most - 1` changes remain in the window.
         let frees = touched.values.sorted().dropLast(most - 1).last ?? moment
         let left = (frees + self.window).elapsed(since: moment).rounded
         return

@@ -4,35 +4,39 @@
 import RunPlan
 import RunVocabulary
 
-/// Decides whether what a trigger asks for may begin; no runbook can switch this off.
+/// Decides whether a triggered run may start.
+///
+/// Runbooks cannot disable these checks.
 struct GuardRails {
     enum Verdict: Hashable {
         case start
-        /// People are asked first, and told why.
+        /// Ask for approval first, with this reason.
         case ask(because: String)
-        /// Not now; of the subject alone, or of everything that asks for the runbook.
+        /// Defer the start, either for this subject only or for every trigger of the runbook.
         case hold(because: String, until: Instant?, onlySubject: Bool = false)
-        /// Not for this firing.
+        /// Refuse this firing.
         case refuse(because: String)
         case observe
     }
 
     struct Coming: Hashable {
         let runbook: String
-        /// What it locks when it begins; nothing while people are asked first.
+        /// The locks that it takes when it starts.
+        ///
+        /// Empty while it needs approval first.
         let locks: [String]
     }
 
-    /// What asks for a start.
+    /// The trigger firing that requests a start.
     struct Cause: Hashable {
-        /// What it is about, when it gives parameters.
+        /// The subject, if the trigger passes parameters.
         ///
-        /// Of two subjects one does not hold up the other; what gives none is about all of its runbook.
+        /// Different subjects do not block each other. A cause without parameters concerns the whole runbook.
         var subject: String?
         var cooldown: Milliseconds?
         var limit: Int?
         var limitWindow: Milliseconds?
-        /// What it gives to its run, which may say which nodes that is about.
+        /// The parameters for the run, which may select its nodes.
         var given: [String: Fact]
 
         init(_ firing: WatchedRunbook.Firing) {
@@ -61,35 +65,35 @@ struct GuardRails {
     let settings: MonitorSettings
     let freeze: Freeze?
     let load: LoadReading?
-    /// Every run that began lately, whoever asked for it.
+    /// All recent runs, both manual and triggered.
     let runs: [KnownRun]
-    /// Starts that were asked for and have not become runs yet.
+    /// Requested starts that have not become runs yet.
     let starting: [Coming]
     let health: HealthModel
     let maintenance: Maintenance
-    /// How many nodes are watched at all.
+    /// The number of monitored nodes.
     let watched: Int
 
-    /// The places of the runs of which this is so.
+    /// Returns the indices of the runs that match the predicate.
     ///
-    /// A run is looked at where it lies: there may be a thousand, each alert goes through them several times, and a copy of one costs more than the look.
+    /// Runs are accessed by index to avoid copies: there may be a thousand, and each alert scans them several times.
     private func places(where isSo: (Int) -> Bool) -> [Int] {
         self.runs.indices.filter(isSo)
     }
 
-    /// Whether the trouble may be ours: of two nodes or more, we see less than half.
+    /// Whether our own connectivity is suspect: there are at least two nodes, and more than half are unknown.
     static func isBlind(_ health: HealthModel, of watched: Int) -> Bool {
         watched > 1 && health.count(.unknown) * 2 > watched
     }
 
-    /// The same in words, if it is so.
+    /// Describes the suspected connectivity problem, or returns `nil` if there is none.
     static func blindness(_ health: HealthModel, of watched: Int) -> String? {
         self.isBlind(health, of: watched)
             ? "\(health.count(.unknown)) of \(watched) nodes are unreachable; Selfheal's own network connection may be the cause"
             : nil
     }
 
-    /// What holds back everything of a runbook, whatever has run.
+    /// Returns the verdict that suppresses all triggers of a runbook regardless of earlier runs, if there is one.
     private func standstill(of runbook: WatchedRunbook, at moment: Instant, needsSight: Bool = true) -> Verdict? {
         if let text = self.freeze?.text ?? (needsSight ? Self.blindness(self.health, of: self.watched) : nil) {
             return .hold(because: text, until: nil)
@@ -97,7 +101,9 @@ struct GuardRails {
         return self.maintenance.hold(runbook.name, at: moment).map { .hold(because: $0, until: $1) }
     }
 
-    /// Why a run that people agree to must not begin now: they may have been asked long ago.
+    /// Returns the reason that an approved run must not start now.
+    ///
+    /// The approval may have been requested long ago.
     func obstacle(to run: KnownRun, of runbook: WatchedRunbook, at moment: Instant) -> String? {
         let verdict =
             self.standstill(of: runbook, at: moment, needsSight: !runbook.plan.isForMassFailure)
@@ -157,7 +163,9 @@ struct GuardRails {
         return self.holdForDoubts(runbook) ?? self.holdForLocks(runbook)
     }
 
-    /// What an earlier run has left in doubt may still be going on; the engine would refuse the next one, and its alert would be used up.
+    /// Defers the start while an earlier run has a command in doubt, which may still be running.
+    ///
+    /// The engine would refuse the new run, and its alert would be consumed.
     private func holdForDoubts(_ runbook: WatchedRunbook) -> Verdict? {
         let name = runbook.name
         let places = self.places {
@@ -171,7 +179,7 @@ struct GuardRails {
         }
     }
 
-    /// The breaker: what has failed again and again will fail on the next node, too.
+    /// Applies the circuit breaker, because a runbook that failed repeatedly is likely to fail on the next node too.
     func holdForFailures(_ runbook: WatchedRunbook, at moment: Instant) -> Verdict? {
         let (name, most, window) = (runbook.name, self.settings.failuresBeforeHolding, self.settings.brakeWindow)
         var failed: [KnownRun] = []
@@ -195,9 +203,11 @@ struct GuardRails {
         )
     }
 
-    /// What people have approved may take a place that was offered to them.
+    /// Applies the concurrency limit.
+    ///
+    /// An approved run may take a slot that was offered to it.
     func holdForPlace(at moment: Instant, isApproved: Bool = false) -> Verdict? {
-        // Those that nobody asked for, which the limits are about.
+        // The limits apply only to unattended runs.
         let busy = self.places { place in
             guard self.runs[place].ended == nil, self.runs[place].person == nil else {
                 return false
@@ -221,9 +231,11 @@ struct GuardRails {
         self.starting.contains { $0.runbook == runbook }
     }
 
-    /// A run that began and found its lock held would fail, and the heal with it: so it is waited for here, where nothing is lost.
+    /// Defers the start while one of the runbook's locks is held.
+    ///
+    /// A run that started would fail on the lock, and the healing would be lost.
     private func holdForLocks(_ runbook: WatchedRunbook) -> Verdict? {
-        // Who starts nothing needs no lock.
+        // Observe mode starts no run, so it needs no lock.
         guard runbook.plan.autonomy != .observe else {
             return nil
         }
@@ -245,9 +257,9 @@ struct GuardRails {
         return nil
     }
 
-    /// Why a run that a person asks for must not begin, if it must not.
+    /// Returns the reason that a manual run must not start, or `nil`.
     ///
-    /// When it is time people decide themselves; that two runs of one runbook do not act on the same hosts holds for them, too.
+    /// Operators decide the timing, but two runs of one runbook still must not act on the same hosts.
     func refusal(ofRunByHand runbook: String) -> String? {
         let others = self.runs.filter { $0.runbook == runbook && $0.ended == nil }
         guard others.isEmpty else {
@@ -260,7 +272,7 @@ struct GuardRails {
         let name = runbook.name
         let own = self.places { self.runs[$0].runbook == name }
         let cooldown = max(cause.cooldown ?? self.settings.cooldown, self.settings.leastCooldown)
-        // Only what ended a moment ago is asked whether it concerns the same.
+        // Check the time first, so that only recently ended runs have their subjects compared.
         let last = own.lazy.filter { moment < self.runs[$0].last + cooldown && cause.concerns(self.runs[$0]) }
             .map { self.runs[$0].last }.max()
         if let last {
@@ -297,7 +309,8 @@ struct GuardRails {
         )
     }
 
-    /// What must wait because as many have begun within the window as may, and until when.
+    /// Applies a rate limit: if `limit` runs started within the window, returns a verdict that defers the start until
+    /// one leaves it.
     private static func hold(
         _ limit: Int,
         in window: Milliseconds,
@@ -312,7 +325,7 @@ struct GuardRails {
         guard count >= limit else {
             return nil
         }
-        // What begins at this moment has no end of its window yet; it is looked at again when it has begun.
+        // A pending start has no start time yet. The limit is reevaluated once it has started.
         let first = within.sorted().dropLast(limit - 1).last
         return .hold(
             because: "\(what) \(count.counted("time")) within \(window), and \(rule) \(limit)",
@@ -323,7 +336,7 @@ struct GuardRails {
     private func verdict(on runbook: WatchedRunbook, given: [String: Fact], after lately: [KnownRun]) -> Verdict {
         let scope = runbook.company(given: given)
         let down = scope.count { self.health.health(of: $0) == .down }
-        // One failure is no mass failure, however few there are.
+        // A single failure is never a mass failure, however small the group.
         let isPanic = down > 1 && down * 100 > scope.count * self.settings.panicThreshold
         let share =
             "\(down) of its \(scope.count.counted("node")) are down, above the panic threshold of \(self.settings.panicThreshold) %"

@@ -3,11 +3,11 @@
 
 package import RunVocabulary
 
-/// When the cluster has too much to do for a heal that can wait.
+/// Defers non-urgent healing while the cluster is under high load.
 package struct LoadRule: Hashable, Sendable {
-    /// What a Prometheus server is asked, and the number above which the answer counts.
+    /// A Prometheus query and its threshold.
     package struct Reading: Hashable, Sendable {
-        /// What people call it.
+        /// The display name.
         package var name: String
         package var query: String
         package var above: Int
@@ -19,11 +19,15 @@ package struct LoadRule: Hashable, Sendable {
         }
     }
 
-    /// Of the Prometheus server.
+    /// The URL of the Prometheus server.
     package var url: String
-    /// One that is too high is enough.
+    /// The load queries.
+    ///
+    /// The load is high if any of them exceeds its threshold.
     package var loads: [Reading]
-    /// What is worse than load, so that nothing waits for it to pass.
+    /// An emergency query.
+    ///
+    /// While it exceeds its threshold, load defers nothing.
     package var unless: Reading?
 
     package init(url: String, loads: [Reading], unless: Reading? = nil) {
@@ -37,14 +41,14 @@ package struct LoadRule: Hashable, Sendable {
     }
 }
 
-/// What was last answered.
+/// The latest results of the load queries.
 package struct LoadReading: Hashable, Sendable {
     package enum Answer: Hashable, Sendable {
         case number(Double)
         case problem(String)
     }
 
-    /// By query.
+    /// The results by query.
     package var answers: [String: Answer]
     package var at: Instant
 

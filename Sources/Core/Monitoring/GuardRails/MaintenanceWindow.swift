@@ -4,19 +4,19 @@
 package import CronCalendar
 package import RunVocabulary
 
-/// A time in which people work on the cluster: what would start waits until it is over.
+/// A maintenance period, during which triggered runs are deferred.
 package struct MaintenanceWindow: Hashable, Sendable {
     package enum Times: Hashable, Sendable {
-        /// From one time to another, as clocks of the zone show them.
+        /// A single period, in the window's time zone.
         case once(from: ClockTime, to: ClockTime)
-        /// Again and again, each time for so long.
+        /// A recurring period of a fixed length.
         case recurring(CronSchedule, lasts: Milliseconds)
     }
 
     package var times: Times
     /// `UTC`, or a name such as `Europe/Berlin`.
     package var timezone: String
-    /// The runbooks that wait; nothing when all of them do.
+    /// The affected runbooks, or `nil` for all.
     package var runbooks: [String]?
     package var because: String
 
@@ -27,11 +27,11 @@ package struct MaintenanceWindow: Hashable, Sendable {
         self.because = because
     }
 
-    /// No window of a series is longer, so that each has an end that people know.
+    /// The maximum length of a recurring window, so that each occurrence has a known end.
     package static let longest = Milliseconds.minutes(7 * 24 * 60)
     package static let limit = 100
 
-    /// When it ends, if a moment lies in it.
+    /// Returns the end of the window if it contains `moment`.
     func end(at moment: Instant, in zone: ZoneRules) -> Instant? {
         let (begin, end): (Instant, Instant)
         switch self.times {
@@ -51,14 +51,14 @@ package struct MaintenanceWindow: Hashable, Sendable {
     }
 }
 
-/// All windows, with the zones that they go by.
+/// All maintenance windows, with their time zones.
 struct Maintenance: Hashable, Sendable {
     let windows: [MaintenanceWindow]
     let zones: [String: ZoneRules]
-    /// How far the time of day is ahead of the watch's moments.
+    /// The offset of the wall clock from the monitor's clock.
     var offset = Milliseconds.zero
 
-    /// What holds back a runbook for the longest time, in words, and until when.
+    /// Returns the description and end of the window that defers a runbook the longest.
     func hold(_ runbook: String, at now: Instant) -> (text: String, until: Instant)? {
         let moment = now + self.offset
         let open = self.windows.filter { $0.concerns(runbook) }.compactMap {

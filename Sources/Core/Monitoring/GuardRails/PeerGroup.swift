@@ -5,13 +5,13 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// The nodes whose failure makes that of a runbook's own a mass failure.
+/// The peer group of a runbook: the nodes that count towards a mass failure.
 ///
-/// They are those that it selects. Where it changes the world, all count that have a role of a node which it names, and all there are when it
-/// cannot be told what it is about.
+/// The group contains the nodes that the runbook selects. If the runbook makes changes, it also contains every node
+/// that shares a role with a named node, or all nodes if the targets cannot be determined.
 enum PeerGroup: Hashable, Sendable {
     case fixed(Set<NodeName>)
-    /// Parameters say which.
+    /// The group depends on the parameters.
     case computed(Inventory)
 
     init(of plan: Plan, parameters: [String: Fact], in inventory: Inventory) {

@@ -5,18 +5,19 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// Keeps what starts by itself from taking down more of what stands alike than the panic threshold allows.
+/// Keeps unattended runs from taking down more of a peer group than the panic threshold allows.
 ///
-/// The threshold is looked at when a run starts, and the cluster goes on changing after that: by other failures, and by the run itself. So it is looked
-/// at again right before each act that takes a node down, by what the nodes themselves say. A node that does not serve may be acted upon: nothing is
-/// lost with it. One node alone may always be taken down, or small clusters could not be healed at all.
+/// The threshold is checked when a run starts, but other failures and the run itself change the cluster afterwards. It
+/// is therefore checked again with fresh probes before each action that takes a node down. Acting on a node that is not
+/// serving is allowed, because no capacity is lost. One node may always be taken down, or small clusters could never be
+/// healed.
 package struct PeerGroupMargin: Hashable, Sendable {
     package let target: NodeName
-    /// All that are watched and have a role in common with the target, itself among them.
+    /// All monitored nodes that share a role with the target, including the target.
     package let company: [NodeName]
     private let threshold: Int
 
-    /// Nothing when the target stands alone.
+    /// Fails if the target has no peers.
     package init?(taking target: Node, in inventory: Inventory, threshold: Int) {
         let company = inventory.nodes.filter { node in
             node.name == target.name || node.monitor != nil && !Set(node.roles).isDisjoint(with: target.roles)
@@ -29,7 +30,9 @@ package struct PeerGroupMargin: Hashable, Sendable {
         self.threshold = threshold
     }
 
-    /// Why the target must not be taken down now, if it must not; `others` are those that acts of ours are taking down, or have just taken down.
+    /// Returns the reason that the target must not be taken down now, or `nil`.
+    ///
+    /// `others` are the nodes that our actions are taking down or have just taken down.
     package func refusal(seeing reports: [ProbeReport], besides others: Set<NodeName>) -> String? {
         var absent: [NodeName] = []
         for node in self.company {

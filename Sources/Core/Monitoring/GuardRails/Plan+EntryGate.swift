@@ -9,7 +9,7 @@ package import RunVocabulary
 extension Plan {
     private static let question = "may_it_start"
 
-    /// Whether its first step is the question of ``asking(_:for:telling:because:)``.
+    /// Whether the first step is the gate that ``asking(_:for:telling:because:)`` adds.
     package var asksWhetherToBegin: Bool {
         guard let first = self[Plan.main].states.first, case .approve = first.action else {
             return false
@@ -17,10 +17,12 @@ extension Plan {
         return first.step.text.hasPrefix(Self.question)
     }
 
-    /// The plan with a gate before its first step; if people do not agree, the run ends `cancelled` and none of its steps is walked.
+    /// Returns the plan with an approval gate before its first step.
     ///
-    /// The gate is a step like any other, so it is drawn, proved, rehearsed and journaled like one. Nobody's message can become an expression:
-    /// it is taken as it stands.
+    /// Without approval, the run ends `cancelled` and runs no step.
+    ///
+    /// The gate is an ordinary step, so it is drawn, verified, simulated and journaled like any other. The message is
+    /// literal text and is never evaluated as an expression.
     package func asking(
         _ approvers: [Approver],
         for timeout: Milliseconds,
@@ -61,7 +63,8 @@ extension Plan {
         return plan
     }
 
-    /// The plan as it may be carried out in a mass failure: no batch, no loop and no two branches take several nodes down at once.
+    /// The plan serialized for a mass failure, so that no batch, loop or parallel branches take down several nodes at
+    /// once.
     var oneAtATime: Plan {
         var plan = self
         for (id, state) in self.states where self.holds(in: state, { $0.action.acting?.effect.takesDown ?? false }) {
@@ -82,7 +85,9 @@ extension Plan {
         return plan
     }
 
-    /// An act under a `require` waits until no other is under way, also under one that always holds.
+    /// Serializes a region's actions.
+    ///
+    /// An action with a `require` waits until no other action is in progress, even if the requirement is always true.
     private mutating func takeTurns(in region: RegionID) {
         for (index, state) in self[region].states.enumerated() {
             if state.action.acting?.effect.takesDown ?? false, state.require == nil {
@@ -106,7 +111,7 @@ extension Plan {
 }
 
 extension PlanState {
-    /// The state as it is when another was put before all of its region.
+    /// Returns the state with its destinations shifted for a state inserted at the start of its region.
     fileprivate func movedBack() -> PlanState {
         var state = self
         state.routes.succeeded = state.routes.succeeded.movedBack()

@@ -5,17 +5,17 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// Keeps an act of ours from taking away a quorum that is there.
+/// Keeps our actions from breaking an existing quorum.
 ///
-/// It goes by what the members themselves say right before the act. A member that does not serve is in no quorum, so nothing is lost with it, and a
-/// quorum that is lost already can be healed by stopping and wiping members.
+/// The rule uses the members' own answers from right before the action. A member that is not serving is in no quorum,
+/// so stopping it loses nothing. A quorum that is already lost may be healed by stopping and wiping members.
 package struct QuorumMargin: Hashable, Sendable {
-    /// Fewer have no margin that could be kept: one that is stopped always takes the quorum along.
+    /// A smaller ensemble has no margin, because stopping any member breaks its quorum.
     private static let fewest = 3
 
     package let role: RoleTraits
     package let target: NodeName
-    /// All that vote with the target, itself among them.
+    /// All voters of the target's quorum, including the target.
     package let voters: [NodeName]
 
     /// The margins of the quorums in which the target votes.
@@ -25,7 +25,9 @@ package struct QuorumMargin: Hashable, Sendable {
             .filter { $0.voters.count >= Self.fewest }
     }
 
-    /// Why the target must not be taken down now, if it must not; `others` are those that acts of ours are taking down at this moment.
+    /// Returns the reason that the target must not be taken down now, or `nil`.
+    ///
+    /// `others` are the nodes that our actions are currently taking down.
     package func refusal(seeing reports: [ProbeReport], besides others: Set<NodeName>) -> String? {
         let quorum = Inventory.quorum(voters: self.voters.count)
         var serving = 0

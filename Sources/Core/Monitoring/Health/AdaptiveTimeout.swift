@@ -3,28 +3,28 @@
 
 package import RunVocabulary
 
-/// How long a look at a node waits, from how long its answers usually take: who is slow is not taken for dead.
+/// Adapts each probe's timeout to the node's usual latency, so that a slow node is not mistaken for a dead one.
 ///
-/// It waits for the usual time and four times its spread, as TCP does before it sends again (RFC 6298), and after silence for twice as long as
-/// before; never shorter than `least`, and never longer than `most`.
+/// The timeout is the smoothed latency plus four times its variation, as in TCP's retransmission timer (RFC 6298). It
+/// doubles after each timeout, and stays between `least` and `most`.
 package struct AdaptiveTimeout: Hashable, Sendable {
-    /// In thousandths of a millisecond, so that averages of short times do not stand still.
+    /// Latency estimates in microseconds, so that averages of short times are not lost to rounding.
     private struct Usual: Hashable, Sendable {
         var time: Int64
         var spread: Int64
-        /// Looks in a row that nothing was heard of.
+        /// The number of consecutive timeouts.
         var silences = 0
     }
 
     private static let scale: Int64 = 1_000
-    /// Twice as long so many times is more than any interval.
+    /// This many doublings exceed any interval.
     private static let mostSilences = 20
 
     private var usual: [String: [NodeName: Usual]] = [:]
 
     package init() {}
 
-    /// Takes in how long an answer took, whatever it said.
+    /// Records the latency of a response, whatever its content.
     package mutating func heard(_ node: NodeName, by monitor: String, after time: Milliseconds) {
         let time = max(0, time.count) * Self.scale
         guard var usual = self.usual[monitor]?[node] else {
@@ -37,7 +37,7 @@ package struct AdaptiveTimeout: Hashable, Sendable {
         self.usual[monitor]?[node] = usual
     }
 
-    /// Takes in that nothing was heard in time.
+    /// Records a timeout.
     package mutating func missed(_ node: NodeName, by monitor: String) {
         var usual = self.usual[monitor]?[node] ?? Usual(time: 0, spread: 0)
         usual.silences = min(usual.silences + 1, Self.mostSilences)
@@ -52,7 +52,7 @@ package struct AdaptiveTimeout: Hashable, Sendable {
         return max(least, min(most, Milliseconds(enough.count << Int64(usual.silences))))
     }
 
-    /// Forgets the nodes that are gone.
+    /// Discards the state of all other nodes.
     package mutating func keep(_ nodes: Set<NodeName>) {
         self.usual = self.usual.mapValues { $0.filter { nodes.contains($0.key) } }
     }

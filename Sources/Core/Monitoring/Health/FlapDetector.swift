@@ -4,21 +4,21 @@
 import RunPlan
 import RunVocabulary
 
-/// Which nodes change too often to be believed.
+/// Detects flapping nodes.
 ///
-/// A node that goes up and down is worse off than one that is down: each heal would begin on other facts than it ends on. Until it is steady, what
-/// is seen of it counts as unknown for triggers.
+/// Healing a flapping node is unsafe, because its facts would change during the run. Triggers treat its facts as
+/// unknown until it is stable.
 struct FlapDetector: Hashable, Sendable {
     private var changes: [NodeName: [Instant]] = [:]
     private(set) var flapping: Set<NodeName> = []
 
-    /// Goes on with these nodes alone.
+    /// Discards the state of all other nodes.
     mutating func adjust(to nodes: Set<NodeName>) {
         self.changes = self.changes.filter { nodes.contains($0.key) }
         self.flapping.formIntersection(nodes)
     }
 
-    /// What the next watch has to know: when the nodes changed that flap, as far as there is room for them.
+    /// The change times of flapping nodes, up to `memoryLimit` nodes, to persist across a restart.
     var memory: [String: ConditionSnapshot] {
         self.flapping.sorted().prefix(Self.memoryLimit).reduce(into: [:]) { memory, node in
             memory[Self.key(node)] = ConditionSnapshot(since: self.changes[node]?.last)
@@ -38,16 +38,16 @@ struct FlapDetector: Hashable, Sendable {
 
     private static func key(_ node: NodeName) -> String { "flaps: \(node)" }
 
-    /// Its health is another one; says whether that makes it one that flaps.
+    /// Records a health change, and returns whether the node has just started flapping.
     mutating func changed(_ node: NodeName, at moment: Instant, _ settings: MonitorSettings) -> Bool {
         var times = (self.changes[node] ?? []).filter { moment.elapsed(since: $0) < settings.flapWindow }
         times.append(moment)
-        // More need not be remembered to say that there are too many.
+        // One change above the threshold is enough to detect flapping.
         self.changes[node] = Array(times.suffix(settings.flapChanges + 1))
         return times.count > settings.flapChanges && self.flapping.insert(node).inserted
     }
 
-    /// Those that have not changed for half of the window, and so are believed again.
+    /// Clears and returns the flapping nodes that have not changed for half of the window.
     mutating func settled(at moment: Instant, _ settings: MonitorSettings) -> [NodeName] {
         guard !self.flapping.isEmpty else {
             return []
@@ -68,7 +68,7 @@ struct FlapDetector: Hashable, Sendable {
         }
     }
 
-    /// Why a node is not believed, if it is not.
+    /// Describes a node's flapping, or returns `nil` if it is stable.
     func text(_ node: NodeName, _ settings: MonitorSettings) -> String? {
         self.flapping.contains(node)
             ? "\(node) is flapping: its health changed more than \(settings.flapChanges.counted("time")) within \(settings.flapWindow)"

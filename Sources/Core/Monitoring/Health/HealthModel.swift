@@ -4,20 +4,22 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What the monitors think of each node: one look does not always change their mind.
+/// Tracks the health of each node, with hysteresis.
 ///
-/// The first look decides by itself, since there is nothing yet that it could be weighed against. After that it takes `downAfter` looks in
-/// a row to think that a node is down, and `upAfter` to think that it is up again. What cannot be told is believed at once: it permits nothing.
+/// The first probe result sets the health directly. After that, it takes `downAfter` consecutive results to mark a node
+/// down, and `upAfter` to mark it up again. An unknown result takes effect at once, because it permits no action.
 ///
-/// A node with several monitors is thought of by each of them in this way. It is down if one thinks so; up if one thinks so and none is silent
-/// that is not optional; else it cannot be seen.
+/// Each monitor of a node is tracked separately. The node is down if any monitor finds it down. It is up if one finds
+/// it up and no required monitor is unknown. Otherwise it is unknown.
 package struct HealthModel: Hashable, Sendable {
     package enum Health: String, Hashable, Sendable, CaseIterable {
         case up = "up"
         case down = "down"
         case unknown = "unknown"
 
-        /// As expressions see it: what is unknown is left out, and never a word that one could compare with.
+        /// The value for expressions.
+        ///
+        /// Unknown health is `nil`, never a string that could be compared.
         package var fact: Fact? {
             self == .unknown ? nil : .string(self.rawValue)
         }
@@ -40,11 +42,11 @@ package struct HealthModel: Hashable, Sendable {
     }
 
     private struct Opinion: Hashable, Sendable {
-        /// Whose opinion it is.
+        /// The name of the monitor.
         let monitor: String
         var health = Health.unknown
         var candidate = Health.unknown
-        /// How many looks in a row said the same.
+        /// The number of consecutive probes with the same result.
         var streak = 0
         var isFirst = true
 
@@ -59,7 +61,7 @@ package struct HealthModel: Hashable, Sendable {
     }
 
     private struct Standing: Hashable, Sendable {
-        /// Nothing before enough was seen to tell.
+        /// `nil` until there are enough probe results.
         var health: Health?
         var opinions: [Opinion] = []
     }
@@ -67,7 +69,7 @@ package struct HealthModel: Hashable, Sendable {
     private var downAfter: Int
     private var upAfter: Int
     private var standings: [NodeName: Standing] = [:]
-    /// How many nodes there are of each health, in the order of its cases.
+    /// The number of nodes with each health, in case order.
     private var counts = Health.allCases.map { _ in 0 }
 
     package init(downAfter: Int, upAfter: Int) {
@@ -75,7 +77,7 @@ package struct HealthModel: Hashable, Sendable {
         self.upAfter = upAfter
     }
 
-    /// Goes on with what is known of these nodes, and forgets the others.
+    /// Applies new thresholds, and discards the state of all nodes that are not in `nodes`.
     mutating func adjust(downAfter: Int, upAfter: Int, to nodes: Set<NodeName>) {
         self.downAfter = downAfter
         self.upAfter = upAfter
@@ -83,24 +85,27 @@ package struct HealthModel: Hashable, Sendable {
         self.counts = Health.allCases.map { health in self.standings.values.count { $0.health == health } }
     }
 
-    /// Nothing for a node that nobody has looked at.
+    /// Returns `nil` for a node that has not been probed.
     package func health(of node: NodeName) -> Health? {
         self.standings[node]?.health
     }
 
-    /// How many nodes were looked at.
+    /// The number of nodes that have been probed.
     package var seen: Int {
         self.counts.reduce(0, +)
     }
 
-    /// How many of the nodes that were looked at are thought to be so.
+    /// Returns the number of probed nodes with this health.
     package func count(_ health: Health) -> Int {
         self.counts[health.place]
     }
 
-    /// Takes in a look of one of the node's monitors, all of which are named where there are several.
+    /// Records a probe result from one monitor.
     ///
-    /// - Returns: the node's health, and once more if it changed by this look, where only a node that is up at first sight is no news.
+    /// If the node has several monitors, `monitors` lists all of them.
+    ///
+    /// - Returns: The node's health, and the same value again if this result changed it. A first result of up is not a
+    ///   change.
     package mutating func see(
         _ node: NodeName,
         _ facts: [String: Fact],
@@ -109,7 +114,7 @@ package struct HealthModel: Hashable, Sendable {
     ) -> (health: Health?, news: Health?) {
         let seen = Self.health(in: facts)
         let looksNeeded = self.looksNeeded(to: seen)
-        // Changed where it lies: most looks say what the last one said, and a copy would cost more than all the rest.
+        // Update in place: most results change nothing, and a copy would dominate the cost.
         let (before, after) = Self.change(&self.standings[node, default: Standing()], monitor, monitors) { opinion in
             opinion.see(seen, looksNeeded: looksNeeded)
         }
@@ -141,7 +146,9 @@ package struct HealthModel: Hashable, Sendable {
         return (before, standing.health)
     }
 
-    /// What all opinions come to; what was thought before stands until every monitor has looked that is not optional.
+    /// Combines the monitors' results.
+    ///
+    /// The previous health stays until every required monitor has reported.
     private static func health(_ standing: Standing, _ monitors: [NodeMonitor]) -> Health? {
         guard monitors.count > 1 else {
             return standing.opinions.last?.health
@@ -153,7 +160,7 @@ package struct HealthModel: Hashable, Sendable {
             standing.opinions.first { $0.monitor == monitor.name }?.health
         }
         guard !needed.contains(nil) else {
-            // What is down no longer says so, and the others have not been heard.
+            // No monitor reports the node down any more, but not all monitors have reported.
             return standing.health == .down ? .unknown : standing.health
         }
         let isSeen = !needed.contains(.unknown) && standing.opinions.contains { $0.health == .up }
@@ -180,9 +187,9 @@ package struct HealthModel: Hashable, Sendable {
         }
     }
 
-    /// Why a node is thought of as it is, in words; empty for one that serves.
+    /// Describes the reason for a node's health, or returns an empty string if it is serving.
     ///
-    /// A look that says only that a node does not serve gives no problem of its own: it was answered.
+    /// A node that answers but is not serving has no `problem` fact.
     static func reason(in facts: [String: Fact]) -> String {
         if case .string(let problem) = facts["problem"], !problem.isEmpty {
             return problem

@@ -3,18 +3,18 @@
 
 import RunVocabulary
 
-/// A configuration that names far fewer nodes than it did.
+/// A configuration change that removes a large share of the nodes.
 package struct InventoryLoss: Hashable, Sendable {
-    /// Of a few nodes one is a fifth; taking one away is everyday life.
+    /// Removing a single node is routine, even if it is a fifth of a small cluster.
     private static let fewest = 2
-    /// In percent of those that there were.
+    /// The allowed loss, as a percentage of the previous nodes.
     private static let share = 20
     private static let namesShown = 5
 
     package let gone: [String]
     package let before: Int
 
-    /// Nothing when no more are gone than may be.
+    /// Fails if the loss is within the limit.
     package init?(from old: [String], to new: [String]) {
         let kept = Set(new)
         self.gone = old.filter { !kept.contains($0) }

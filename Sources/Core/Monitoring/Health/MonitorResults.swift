@@ -5,9 +5,10 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What each monitor last said about nodes that have several.
+/// The latest result of each monitor, for nodes with several monitors.
 ///
-/// Monitors look at their own pace; a runbook sees one set of facts, in which a word counts until the next one is overdue.
+/// Monitors have their own intervals, but a runbook sees one merged set of facts. A result stays valid until the next
+/// one is overdue.
 struct MonitorResults: Hashable, Sendable {
     private struct Word: Hashable, Sendable {
         let facts: [String: Fact]
@@ -25,7 +26,7 @@ struct MonitorResults: Hashable, Sendable {
         }
     }
 
-    /// Goes on with what was said by monitors that are as they were.
+    /// Keeps the results of unchanged monitors and discards the rest.
     mutating func adjust(to inventory: Inventory, _ settings: MonitorSettings) {
         var book = Self(inventory, settings)
         for (node, monitors) in book.monitors {
@@ -40,7 +41,7 @@ struct MonitorResults: Hashable, Sendable {
         self.monitors[node] ?? []
     }
 
-    /// Takes in what one monitor says; returns what all of them say.
+    /// Records one monitor's facts and returns the merged facts of all monitors.
     mutating func take(
         _ facts: [String: Fact],
         about node: NodeName,
@@ -68,17 +69,18 @@ struct MonitorResults: Hashable, Sendable {
 }
 
 extension MonitorSettings {
-    /// How often a monitor looks.
+    /// Returns the interval between a monitor's probes.
     package func interval(of monitor: NodeMonitor) -> Milliseconds {
         monitor.every ?? self.every
     }
 
-    /// What a monitor said longer ago than this says nothing any more.
+    /// Returns the age at which a monitor's result becomes stale.
     func lifetime(of monitor: NodeMonitor) -> Milliseconds {
         self.interval(of: monitor) * 3 + (monitor.timeout ?? self.timeout)
     }
 
-    /// The same of any node: ``staleAfter``, or longer where all monitors of one look seldom.
+    /// Returns the age at which any node's facts become stale: ``staleAfter``, or longer if all monitors of some node
+    /// have long intervals.
     package func lifetime(watching inventory: Inventory) -> Milliseconds {
         inventory.nodes.compactMap { node in
             node.monitors.flatMap { $0.map { self.lifetime(of: $0) }.min() }

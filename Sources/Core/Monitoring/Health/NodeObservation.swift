@@ -4,10 +4,10 @@
 import RunPlan
 import RunVocabulary
 
-/// What a look showed of a node, and what is thought of the node by now.
+/// A probe result together with the node's current health.
 struct NodeObservation: Hashable, Sendable {
     let node: NodeName
     let facts: [String: Fact]
-    /// As expressions see it; apart from the facts, which are as the probe told them.
+    /// The health as expressions see it, kept separate from the probe's facts.
     let health: Fact?
 }

@@ -4,9 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// When every node was looked at once more.
+/// Detects the end of each round, in which every node is probed once.
 struct ProbeRoundCounter: Hashable, Sendable {
-    /// Which nodes are still to be looked at, by their places.
+    /// Whether each node still has to be probed in this round, by node index.
     private var isOpen: [Bool]
     private var open: Int
     private(set) var last: Instant?
@@ -28,7 +28,9 @@ struct ProbeRoundCounter: Hashable, Sendable {
         }
     }
 
-    /// Nodes that are not there any more are not waited for, and neither are new ones before the next round.
+    /// Adapts the round to a new node list.
+    ///
+    /// Removed nodes are dropped, and new nodes join in the next round.
     mutating func adjust(from old: [NodeName], to new: [NodeName]) {
         let waited = Set(zip(old, self.isOpen).filter(\.1).map(\.0))
         self.isOpen = new.map { waited.contains($0) }

@@ -4,19 +4,18 @@
 import RunPlan
 import RunVocabulary
 
-/// One look at a node by one of its monitors.
+/// One probe of a node by one of its monitors.
 struct Look: Hashable, Sendable {
     let node: NodeName
     let monitor: String
 }
 
-/// Says which node is looked at next, and by which of its monitors.
+/// Schedules the probes of all nodes and monitors.
 ///
-/// The first looks are spread over one interval, so that the later ones are, too: a thousand nodes are never asked at the same moment. A node
-/// that has not answered is not asked the same again before it has, and no more than `width` looks are under way at once; those whose time
-/// has come wait in line.
+/// The first probes are spread over one interval, so later ones stay spread and the nodes are never all probed at once.
+/// A probe is not repeated while it is in flight. At most `width` probes are in flight, and further due probes wait.
 struct ProbeScheduler: Hashable, Sendable {
-    /// What is known of a node: its place among all, and the numbers of its looks.
+    /// A node's index and the numbers of its probes.
     private struct Entry: Hashable, Sendable {
         let place: Int
         var looks: [Int] = []
@@ -26,14 +25,14 @@ struct ProbeScheduler: Hashable, Sendable {
     private let entries: [NodeName: Entry]
     private let looks: [Look]
     private let width: Int
-    /// Over which time the first looks are spread.
+    /// The period over which the first probes are spread.
     private let spread: Milliseconds
-    /// One for each interval that there is, the shortest first.
+    /// One lane for each distinct interval, shortest first.
     private var lanes: [Lane]
-    /// Which looks are under way, by their numbers.
+    /// Whether each probe is in flight, by probe number.
     private var isUnderWay: [Bool]
     private var underWay = 0
-    /// The looks that are made out of their turn; nothing as long as nobody was in a hurry.
+    /// The probes to run ahead of schedule, or `nil` if none were requested.
     private var hurried: [Int]?
 
     init(_ inventory: Inventory, _ settings: MonitorSettings) {
@@ -60,7 +59,9 @@ struct ProbeScheduler: Hashable, Sendable {
         self.lanes = paces.sorted { $0.key < $1.key }.map { Lane(looks: $0.value, every: $0.key) }
     }
 
-    /// The same for other nodes, or at another pace; whoever was asked and has not answered is waited for.
+    /// Returns a schedule for a new inventory or new settings.
+    ///
+    /// Probes in flight stay in flight.
     func adjusted(to inventory: Inventory, _ settings: MonitorSettings, at moment: Instant) -> Self {
         var schedule = Self(inventory, settings)
         guard !schedule.isLike(self) else {
@@ -88,13 +89,15 @@ struct ProbeScheduler: Hashable, Sendable {
         }
     }
 
-    /// Has the nodes of which nothing is known looked at at once, and once; their turns stay as they are.
+    /// Schedules one immediate extra probe of each node without a known health.
+    ///
+    /// The regular schedule is unchanged.
     mutating func hurry(_ health: HealthModel) {
         self.hurried =
             self.hurried ?? self.looks.indices.reversed().filter { health.health(of: self.looks[$0].node) == nil }
     }
 
-    /// The lane whose turn comes first.
+    /// The lane that is due first.
     private var nextLane: Int? {
         var found: (index: Int, at: Instant)?
         for index in self.lanes.indices {
@@ -106,7 +109,7 @@ struct ProbeScheduler: Hashable, Sendable {
     }
 
     var wakeAt: Instant? {
-        // With the line full, the next answer is what there is to wait for.
+        // At the concurrency limit, wait for the next result instead of a timer.
         self.underWay >= self.width ? nil : self.nextLane.flatMap { self.lanes[$0].wakeAt }
     }
 
@@ -114,9 +117,9 @@ struct ProbeScheduler: Hashable, Sendable {
         self.entries[node]?.looks.first { self.looks[$0].monitor == monitor }
     }
 
-    /// Takes note of an answer.
+    /// Records that a probe has finished.
     ///
-    /// - Returns: the place of the node among ``nodes``; nothing for one that nobody looks at any more.
+    /// - Returns: The node's index in ``nodes``, or `nil` if it is no longer monitored.
     mutating func answered(_ node: NodeName, by monitor: String) -> Int? {
         guard let entry = self.entries[node] else {
             return nil
@@ -128,9 +131,9 @@ struct ProbeScheduler: Hashable, Sendable {
         return entry.place
     }
 
-    /// Asks for the looks whose turn has come.
+    /// Appends effects for the probes that are due.
     ///
-    /// Whoever is late by a whole interval does not catch up: the looks are spread anew.
+    /// A lane that is a whole interval late does not catch up. Its probes are spread again.
     mutating func addDueLooks(to effects: inout [MonitorEffect], at moment: Instant) {
         guard self.underWay < self.width else {
             return
@@ -152,20 +155,23 @@ struct ProbeScheduler: Hashable, Sendable {
     }
 }
 
-/// Looks at one pace.
+/// The probes that share one interval.
 private struct Lane: Hashable, Sendable {
     private struct Turn: Hashable, Sendable {
         let look: Int
         var at: Instant
     }
 
-    /// By their numbers.
+    /// The probe numbers.
     let looks: [Int]
     let every: Milliseconds
-    /// In the order of their moments: all have the same interval, so whoever had a turn goes to the end.
+    /// The turns in time order.
+    ///
+    /// All have the same interval, so a finished turn moves to the end.
     private var turns: [Turn] = []
     private var next = 0
-    /// Looks that would be closer together than this share a moment: to wake for each of them costs as much as to look.
+    /// Probes closer together than this many milliseconds share one wake-up, because a wake-up costs as much as a
+    /// probe.
     private static let grain: Int64 = 50
 
     init(looks: [Int], every: Milliseconds) {
@@ -173,7 +179,9 @@ private struct Lane: Hashable, Sendable {
         self.every = every
     }
 
-    /// The first turn has whoever was next: with less time than there is to do, the last ones in the list would never be looked at otherwise.
+    /// Spreads the turns, starting with the probe that was next.
+    ///
+    /// Otherwise the last nodes would starve under overload.
     mutating func begin(at moment: Instant, over spread: Milliseconds) {
         let first = self.turns.isEmpty ? 0 : self.turns[self.next].look
         let count = max(1, self.looks.count)
@@ -189,7 +197,7 @@ private struct Lane: Hashable, Sendable {
         self.turns.isEmpty ? nil : self.turns[self.next].at
     }
 
-    /// The look whose turn has come, which goes to the end.
+    /// Returns the next due probe and moves it to the end.
     mutating func next(at moment: Instant) -> Int? {
         guard let turn = self.wakeAt, turn <= moment else {
             return nil

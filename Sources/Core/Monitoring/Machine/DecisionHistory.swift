@@ -1,14 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What was decided last on each runbook when something asked for it: who asks in the morning why nothing happened at night wants to read that.
+/// The latest decisions for each triggered runbook, so that an operator can find out why it did or did not start.
 package struct DecisionHistory: Hashable, Sendable {
-    /// Of each runbook, the newest last.
+    /// The decisions by runbook, newest last.
     package private(set) var decisions: [String: [Decision]] = [:]
 
-    /// So many of each runbook.
+    /// The number of decisions kept for each runbook.
     private static let limit = 3
-    /// Of a reason; what people wrote into a freeze may be long.
+    /// The maximum length of a reason.
+    ///
+    /// An operator's freeze reason can be long.
     private static let reasonLimit = 1_000
 
     package init(_ decisions: [String: [Decision]] = [:]) {
@@ -22,7 +24,7 @@ package struct DecisionHistory: Hashable, Sendable {
         var decision = decision
         decision.reason = String(decision.reason.prefix(Self.reasonLimit))
         var known = self.decisions[decision.runbook] ?? []
-        // Who waits is looked at again and again.
+        // A waiting trigger is reevaluated often, so keep only its latest decision.
         if known.last?.kind == decision.kind, decision.kind == .held {
             known.removeLast()
         }

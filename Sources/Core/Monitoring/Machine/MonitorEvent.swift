@@ -5,34 +5,39 @@ package import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// What the world told the watch.
+/// An input to the monitor's state machine.
 package enum MonitorEvent: Hashable, Sendable {
     case began(at: Instant)
     case clockReached(at: Instant)
-    /// The machine's clock is so far ahead of the moments in these events now, or behind them.
+    /// The wall clock now has this offset from the times in these events.
     case clockWasSet(ahead: Milliseconds, at: Instant)
-    /// One look has been answered, by the monitor of this name: one report for each of its nodes.
+    /// A probe by the named monitor finished, with one report for each of its nodes.
     case looked([ProbeReport], by: String = "", at: Instant)
-    /// These are on disk, and nobody has acted upon them.
+    /// These alerts are persisted and not yet handled.
     case alerted([AcceptedAlert], at: Instant)
     /// The sender has repeated these alerts, which were accepted before.
     case repeated([Alert], at: Instant)
-    /// What they told of is over, which is on disk.
+    /// These alerts have resolved, and the resolution is persisted.
     case resolved([Alert], at: Instant)
-    /// A run that the watch asked for was written down and begins.
+    /// A requested run was persisted and is starting.
     case runBegan(RunID, runbook: String, subject: String?, at: Instant)
     case startFailed(runbook: String, subject: String?, reason: String, at: Instant)
-    /// The run asks people, or has its answer.
+    /// The run started or stopped waiting for approval.
     case runWaits(RunID, Bool, at: Instant)
-    /// The run waits for a person to settle something, in words for people.
+    /// The run waits for an operator to resolve a command in doubt, described by the message.
     case runDoubts(RunID, String, at: Instant)
-    /// Without an outcome it stopped where it was, and a person has to look; of one that was cancelled or not needed it is said whether it had acted.
+    /// The run ended.
+    ///
+    /// A `nil` outcome means that it was interrupted and needs an operator. `hasActed` says whether a cancelled or
+    /// unneeded run had changed anything.
     case runEnded(RunID, RunOutcome?, hasActed: Bool = false, hasLeftDoubt: Bool = false, at: Instant)
-    /// People have settled all that a run had left in doubt when it ended.
+    /// Operators have resolved everything that an ended run left in doubt.
     case runSettled(RunID, at: Instant)
-    /// A person wants a run of a runbook; *anyway* means beside another that has not ended.
+    /// An operator requests a run.
+    ///
+    /// `isAnyway` allows it while another run of the runbook is active.
     case asked(RunID, runbook: String, by: PersonName, isAnyway: Bool, locks: [String] = [], at: Instant)
-    /// How much the cluster has to do.
+    /// The load queries returned.
     case loadRead(LoadReading)
     case froze(Freeze, at: Instant)
     case thawed(by: PersonName, at: Instant)
@@ -52,27 +57,28 @@ package enum MonitorEvent: Hashable, Sendable {
     }
 }
 
-/// What the watch wants done.
+/// An output of the monitor's state machine, for the daemon to execute.
 package enum MonitorEffect: Hashable, Sendable {
-    /// Look at the node by the monitor of this name, and answer with ``MonitorEvent/looked(_:by:at:)``.
+    /// Probe the node with the named monitor, and reply with ``MonitorEvent/looked(_:by:at:)``.
     case look(NodeName, by: String = "")
-    /// Answered with ``MonitorEvent/runBegan(_:runbook:subject:at:)`` or ``MonitorEvent/startFailed(runbook:subject:reason:at:)``.
+    /// Start a run, and reply with ``MonitorEvent/runBegan(_:runbook:subject:at:)`` or
+    /// ``MonitorEvent/startFailed(runbook:subject:reason:at:)``.
     indirect case start(Launch)
-    /// The run that a person asked for begins; its end is told by ``MonitorEvent/runEnded(_:_:at:)``.
+    /// Execute the run that an operator requested, and report its end with ``MonitorEvent/runEnded(_:_:at:)``.
     case carryOut(RunID)
-    /// It does not, and why.
+    /// Decline the run that an operator requested, with this reason.
     case decline(RunID, String)
-    /// Write these down, each once, and answer with ``MonitorEvent/alerted(_:at:)``.
+    /// Persist these requests without duplicates, and reply with ``MonitorEvent/alerted(_:at:)``.
     case accept([RunRequest])
-    /// Write down what became of these alerts; no run comes of them.
+    /// Persist the reason that these alerts start no run.
     case answer([Int64], String)
     indirect case tell(MonitorNotice)
     indirect case note(MonitorLogEvent)
-    /// A runbook's decision is another than before.
+    /// A runbook's decision changed.
     indirect case decided(Decision)
 }
 
-/// Something that asks for a runbook, and is not on disk yet.
+/// A request to run a runbook that is not persisted yet.
 package struct RunRequest: Hashable, Sendable {
     package var runbook: String
     package var alert: Alert
@@ -87,12 +93,16 @@ package struct RunRequest: Hashable, Sendable {
 package struct Launch: Hashable, Sendable {
     package var plan: Plan
     package var parameters: [String: Fact]
-    /// The condition and since when it holds, in words.
+    /// A description of the condition and how long it has been true.
     package var reason: String
-    /// The alert that it answers, if one does: the run and its answer are written down together, or neither is.
+    /// The alert that the run handles, if any.
+    ///
+    /// The run and the alert's answer are persisted atomically.
     package var alert: AcceptedAlert?
 
-    /// What it is about, which whoever reports its beginning says again; nothing when that is all of its runbook.
+    /// The run's subject, or `nil` for the whole runbook.
+    ///
+    /// The event that reports the start must repeat it.
     package var subject: String?
 
     package init(
@@ -112,7 +122,7 @@ package struct Launch: Hashable, Sendable {
 
 package struct MonitorNotice: Hashable, Sendable {
     package var severity: Severity
-    /// What it is about; nothing when it is the watch as a whole.
+    /// The runbook concerned, or `nil` for a notice about the daemon as a whole.
     package var runbook: String?
     package var message: String
 
@@ -123,29 +133,31 @@ package struct MonitorNotice: Hashable, Sendable {
     }
 }
 
-/// For the log.
+/// An event for the log.
 package enum MonitorLogEvent: Hashable, Sendable {
     case health(NodeName, HealthModel.Health, problem: String)
     case blind(unseen: Int, of: Int)
     case sighted
-    /// It changes too often to be believed, with the numbers; or does not any more.
+    /// The node is flapping, with a description that includes the counts.
     case flapping(NodeName, String)
     case steady(NodeName)
-    /// What the run was started for is over, in words: the run is to be told.
+    /// The run's trigger has resolved.
+    ///
+    /// The daemon passes this description to the run.
     case cleared(RunID, String)
     /// The alert of a run resolved before the run was approved; the daemon cancels the run with this reason.
     case withdrawn(RunID, String)
     /// These waiting alerts were not repeated in time; the store accepts them again if they are.
     case expired([Int64], runbook: String, String)
-    /// Times came while nobody watched.
+    /// Cron occurrences were missed while the daemon was not running.
     case missed(runbook: String, String)
     case frozen(Freeze)
     case thawed(by: PersonName)
-    /// People were not told this, because there was too much to tell.
+    /// The rate limit suppressed this notification.
     case untold(MonitorNotice)
 }
 
-/// Nothing is started or sent until somebody lifts it.
+/// A freeze, which blocks all starts and actions until an operator lifts it.
 package struct Freeze: Hashable, Sendable, Codable {
     package var by: PersonName
     package var because: String
@@ -168,21 +180,21 @@ package struct Freeze: Hashable, Sendable, Codable {
     }
 }
 
-/// Why a runbook did or did not start.
+/// The reason that a runbook did or did not start.
 package struct Decision: Hashable, Sendable, Codable {
     package enum Kind: String, Hashable, Sendable, Codable {
-        /// Nothing asks for it.
+        /// No trigger is active.
         case quiet = "quiet"
-        /// Whether something asks for it cannot be told.
+        /// The state of a trigger is unknown.
         case unknown = "unknown"
-        /// Its condition holds, and not for long enough yet.
+        /// The condition is true, but not yet for long enough.
         case holding = "holding"
         case started = "started"
-        /// It would start if something else were not so; it is looked at again.
+        /// The start is deferred and will be reevaluated.
         case held = "held"
-        /// It does not start this time.
+        /// This firing starts no run.
         case refused = "refused"
-        /// `autonomy: observe`.
+        /// The runbook would have started, but has `autonomy: observe`.
         case observed = "observed"
 
         /// Whether nothing has fired.
@@ -197,7 +209,7 @@ package struct Decision: Hashable, Sendable, Codable {
     package var runbook: String
     package var kind: Kind
     package var at: Instant
-    /// In words, with the numbers.
+    /// A human-readable explanation, including the values.
     package var reason: String
 
     package init(runbook: String, kind: Kind, at: Instant, reason: String) {
@@ -215,7 +227,7 @@ package struct Decision: Hashable, Sendable, Codable {
     }
 }
 
-/// A run that a trigger or a person started, in this life or an earlier one.
+/// A triggered or manual run, started by this daemon or a previous one.
 package struct KnownRun: Hashable, Sendable {
     package var run: RunID
     package var runbook: String
@@ -223,37 +235,39 @@ package struct KnownRun: Hashable, Sendable {
     package var ended: Instant?
     package var outcome: RunOutcome?
     package var isWaiting = false
-    /// Whether it has changed something although it was cancelled or not needed.
+    /// Whether a cancelled or unneeded run had changed anything.
     package var hasActed = false
-    /// Whether it has ended with something in doubt, and whether people have settled that since.
+    /// Whether the run ended with a command in doubt, and whether an operator has resolved it since.
     package var hasLeftDoubt = false
     var isSettled = false
-    /// What it was given, for as long as people are asked whether it may begin.
+    /// The run's parameters, kept while it waits for approval to start.
     package var parameters: [String: Fact] = [:]
-    /// What it is about, for a runbook that an alert started: what the runbook got from the alert.
+    /// The subject of an alert-triggered run, derived from the parameters that the alert supplied.
     package var subject: String?
-    /// The subject of the alert that it answers.
+    /// The subject of the alert that it handles.
     package var alert: String?
-    /// What it has locked, until it has ended.
+    /// The locks that it holds until it ends.
     package var locks: [String] = []
-    /// Whether people are still asked if it may begin at all: before that it has locked nothing.
+    /// Whether the run still waits for approval to start.
+    ///
+    /// It holds no locks until then.
     package var isAsked = false
-    /// Whether a condition started it, rather than an alert or a time.
+    /// Whether a condition started it, and not an alert or a schedule.
     package var isForCondition = false
-    /// Who asked for it; nothing when a trigger did.
+    /// The operator who requested it, or `nil` if a trigger started it.
     package var person: PersonName?
-    /// Whether it began in an earlier life, and is gone on with.
+    /// Whether the run was resumed after a daemon restart.
     package var isTakenUp = false
-    /// Whether people know that it waits in doubt.
+    /// Whether operators were notified that it is in doubt.
     var isDoubtTold = false
-    /// Whether it was told that what it was started for is over.
+    /// Whether the run was notified that its trigger resolved.
     var wasTold = false
-    /// People are agreeing that it begins: until then it has a place, although it still waits.
+    /// The time until which a concurrency slot is reserved while the approval to start is being recorded.
     var placeKeptUntil: Instant?
-    /// People agreed while there was no place; and until when the next free one waits for them to do so again.
+    /// Whether the run was approved while no slot was free, and until when a freed slot is held for a new approval.
     var wantsPlace = false
     var placeOfferedUntil: Instant?
-    /// When its alert began, as its sender says, if that is known.
+    /// The start time of its alert as reported by the sender, if known.
     package var alertBegan = ""
     /// The other firing alerts that this run answers: the start time of each, by its subject.
     var twins: [String: String] = [:]
@@ -270,7 +284,7 @@ package struct KnownRun: Hashable, Sendable {
         self.outcome = outcome
     }
 
-    /// The moment that pauses and limits count from.
+    /// The time from which cooldowns and limits are measured.
     var last: Instant {
         self.ended ?? self.began
     }

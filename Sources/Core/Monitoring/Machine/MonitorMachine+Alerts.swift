@@ -4,12 +4,12 @@
 import RunPlan
 import RunVocabulary
 
-/// What asks for a runbook from outside: alerts and webhooks.
+/// Handles alerts and webhooks.
 ///
-/// An alert waits in line until its runbook may start for it. What holds back one subject does not hold back the next one; what holds back the
-/// runbook holds back the line. Nothing leaves the line without an answer: a run, or a sentence in the store.
+/// An alert stays queued until its runbook may start. A blocked subject does not block other subjects, but a blocked
+/// runbook blocks its whole queue. Every alert that leaves the queue gets an answer: a run, or a reason in the store.
 extension MonitorMachine {
-    /// Goes through what an earlier watch took in the order in which it came, and so comes to the same counts.
+    /// Replays the alerts that a previous daemon accepted, in arrival order, to restore the occurrence counts.
     mutating func recall(_ answered: [AcceptedAlert], beside waiting: [AcceptedAlert]) {
         let numbers = Set(answered.map(\.number))
         for accepted in (answered + waiting).sorted(by: { $0.number < $1.number }) {
@@ -26,7 +26,9 @@ extension MonitorMachine {
         }
     }
 
-    /// Those that are not new were counted when they came.
+    /// Queues alerts.
+    ///
+    /// Those that are not new were already counted when they arrived.
     mutating func take(_ alerts: [AcceptedAlert], areNew: Bool = false) {
         let known = Dictionary(self.strays.map { ($0.accepted.number, $0.until) }) { $1 }
         var lost: [AcceptedAlert] = []
@@ -63,7 +65,9 @@ extension MonitorMachine {
         }
     }
 
-    /// Time to mend a slip in a runbook or the configuration: what was answered is not taken again, however often it is sent.
+    /// The grace period for fixing a runbook or configuration error that leaves an alert unmatched.
+    ///
+    /// An answered alert is not accepted again, however often it is sent.
     private static let strayPatience = Milliseconds.minutes(60)
 
     private mutating func tell(ofStrays lost: [AcceptedAlert]) {
@@ -87,7 +91,9 @@ extension MonitorMachine {
         }
     }
 
-    /// What an alert calls off is answered; says what it did, if it is for that.
+    /// Answers the waiting alerts that `accepted` inhibits.
+    ///
+    /// Returns a description of the effect if it is an inhibiting alert.
     private mutating func callOff(by accepted: AcceptedAlert, _ index: Int) -> String? {
         guard self.runbooks[index].isCalledOff(by: accepted.alert) else {
             return nil
@@ -113,7 +119,7 @@ extension MonitorMachine {
         self.effects.append(.answer(over.map(\.accepted.number), text))
     }
 
-    /// Why an alert that came starts nothing yet, where it takes several.
+    /// Returns the reason that an alert starts no run yet, if its trigger needs more occurrences.
     private mutating func countsTooLittle(
         _ accepted: AcceptedAlert,
         _ trigger: PlanAlert,
@@ -127,7 +133,7 @@ extension MonitorMachine {
         return isEnough ? nil : "'\(trigger.text)' \(text)"
     }
 
-    /// What was not begun need not be; whoever is at work is told.
+    /// Drops the waiting alerts that have resolved, and notifies the runs that they started.
     mutating func resolve(_ alerts: [Alert]) {
         let subjects = Dictionary(alerts.map { ($0.subject, $0) }) { $1 }
         self.strays.removeAll { subjects[$0.accepted.alert.subject]?.ends(whatBegan: $0.accepted.alert.began) ?? false }
@@ -139,7 +145,7 @@ extension MonitorMachine {
         self.resolveRuns(by: subjects)
     }
 
-    /// Starts what may start, and says whether anything waits.
+    /// Starts the runs that may start, and returns whether any alert is still waiting.
     mutating func judgeAlerts(_ index: Int) -> Bool {
         let name = self.runbooks[index].name
         self.alertHoldUntil[name] = nil
@@ -189,7 +195,7 @@ extension MonitorMachine {
         return !self.alerts.isEmpty(for: name)
     }
 
-    /// What gives its runbook a node that flaps waits until that is steady.
+    /// Defers an alert that passes a flapping node to its runbook, until the node is stable.
     private func holdForFlaps(_ waiting: AlertQueue.Waiting) -> GuardRails.Verdict? {
         guard !self.flaps.flapping.isEmpty else {
             return nil
@@ -201,7 +207,7 @@ extension MonitorMachine {
         }
     }
 
-    /// Whether a label has the node's name or its host, unless its port says that another node on that host is meant.
+    /// Whether a label contains the node's name or host, and its port does not select another node on that host.
     private func mayMean(_ label: String, _ name: NodeName) -> Bool {
         let host = String(label.prefix { $0 != ":" })
         guard let node = self.inventory[name], host == name.text || host == node.host || label == node.host else {
@@ -213,7 +219,9 @@ extension MonitorMachine {
         return owner.map { $0.name == name } ?? true
     }
 
-    /// One run answers all alerts in line that differ only in labels which its runbook does not read; says whether there were any.
+    /// Answers with one run all queued alerts that differ only in labels that the runbook does not read.
+    ///
+    /// Returns whether there were any.
     private mutating func answerTwins(of first: AlertQueue.Waiting) -> Bool {
         let twins = self.alerts.remove(for: first.accepted.runbook) {
             $0.concern == first.concern && $0.subject != first.subject && $0.trigger == first.trigger
@@ -232,14 +240,14 @@ extension MonitorMachine {
         return !twins.isEmpty
     }
 
-    /// How often the alerts came that must come several times.
+    /// Describes the occurrence counts of the alerts that must occur several times.
     func alertCounts(of runbook: String) -> [String] {
         (self.runbooks.first { $0.name == runbook }?.plan.alerts ?? []).enumerated().compactMap { place, trigger in
             self.comings[runbook]?.text(place, trigger.times, at: self.now).map { "'\(trigger.text)' \($0)" }
         }
     }
 
-    /// The runbooks for which so many alerts wait that they must leave some room to others.
+    /// The runbooks with so many waiting alerts that they must leave queue capacity to others.
     package var crowdedRunbooks: [String] {
         self.alerts.runbooks(withMoreThan: MonitorSettings.alertReserve / 10)
     }
@@ -259,7 +267,7 @@ extension MonitorMachine {
         self.decide(Decision(runbook: name, kind: .held, at: self.now, reason: reason))
     }
 
-    /// Says whether a start was asked for.
+    /// Applies a verdict, and returns whether it requested a start.
     private mutating func follow(_ verdict: GuardRails.Verdict, _ waiting: AlertQueue.Waiting) -> Bool {
         let runbook = self.runbooks[self.position(of: waiting.accepted.runbook)]
         let reason = self.reason(waiting)

@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// Goes through the runbooks after each event.
+/// Evaluates the runbooks after each event.
 extension MonitorMachine {
     mutating func judge() {
         guard !self.runbooks.indices.allSatisfy({ self.isIdleAsBefore($0) }) else {
@@ -31,16 +31,18 @@ extension MonitorMachine {
         }
     }
 
-    /// Whether nothing asks for the runbook, which was said before: so it is nearly always, after each of a hundred looks a second.
+    /// Whether the runbook is still idle and was already reported as idle.
+    ///
+    /// This is the fast path after each probe result.
     private func isIdleAsBefore(_ index: Int) -> Bool {
         self.alerts.isEmpty && self.holdUntil.isEmpty && self.alertHoldUntil.isEmpty
             && self.runbooks[index].fired.isEmpty
             && self.decided[index] == self.runbooks[index].idleKind
     }
 
-    /// A word that a person may still want to read is not written over with 'nothing asks for it'.
+    /// Records that a runbook is idle, without overwriting a decision that an operator may still need.
     private mutating func idle(_ runbook: WatchedRunbook) {
-        // Before the first round there is nothing to say yet.
+        // There is nothing to report before the first round completes.
         guard self.decisions[runbook.name] != nil || self.health.seen == self.schedule.nodes.count else {
             return
         }
@@ -59,7 +61,9 @@ extension MonitorMachine {
         self.decide(runbook.idleDecision(at: self.now))
     }
 
-    /// Takes note of a decision; what is only said with other numbers is no news.
+    /// Records a decision.
+    ///
+    /// A decision that differs only in its numbers is not reported again.
     mutating func decide(_ decision: Decision) {
         let last = self.decisions.updateValue(decision, forKey: decision.runbook)
         self.history.add(decision)

@@ -5,11 +5,11 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// What `autonomy: observe` does in place of a run: it plans, and tells.
+/// Implements `autonomy: observe`, which plans a run and notifies operators instead of starting it.
 extension MonitorMachine {
-    /// A message is read on a telephone.
+    /// The maximum number of actions in a notification, which may be read on a phone.
     private static let actsTold = 8
-    /// In a storm of alerts not each of them is worth a plan.
+    /// The minimum interval between plans, so that an alert storm does not compute one for every alert.
     private static let planningPause = Milliseconds.seconds(1)
 
     mutating func tellWhatItWouldDo(_ runbook: WatchedRunbook, _ parameters: [String: Fact], _ reason: String) {
@@ -38,7 +38,7 @@ extension MonitorMachine {
 }
 
 extension PlanPreview.Step {
-    /// `'stop_them' (stops) on kafka1 and kafka2`; nothing for a step that changes nothing.
+    /// A description such as `'stop_them' (stops) on kafka1 and kafka2`, or `nil` for a step that changes nothing.
     fileprivate var change: String? {
         guard let effect = self.state.action.acting?.effect, effect.changesTheWorld, !self.isUndo else {
             return nil

@@ -4,23 +4,23 @@
 import RunPlan
 package import RunVocabulary
 
-/// Which runbook comes first when not everything that waits may start at once.
+/// Orders the runbooks when not all waiting ones can start at once.
 ///
-/// Each severity is worth ten minutes of waiting: a critical runbook goes before a warning that came up to ten minutes earlier, and after one that has
-/// waited longer. So whatever waits comes to the front, however much that is more urgent keeps coming.
+/// Each severity level is worth ten minutes of waiting: a critical runbook goes before a warning that arrived up to ten
+/// minutes earlier, and after one that has waited longer. This prevents starvation.
 extension MonitorMachine {
     private static let severityStep = Milliseconds.minutes(10)
 
-    /// Something that would start if a guard rail let it.
+    /// A start that a guard rail defers.
     package struct Waiting: Hashable, Sendable {
         package let runbook: String
         package let severity: Severity
         package let since: Instant
-        /// The last decision on it, in words.
+        /// The reason of the latest decision.
         package let reason: String
     }
 
-    /// What waits, the next to start first.
+    /// The deferred starts, in start order.
     package var queue: [Waiting] {
         let order = self.startOrder ?? Array(self.runbooks.indices)
         return order.compactMap { index in
@@ -36,7 +36,7 @@ extension MonitorMachine {
         }
     }
 
-    /// The places of all runbooks, in the order in which they are looked at; nothing while no two of them wait, which is nearly always.
+    /// The indices of all runbooks in evaluation order, or `nil` in the usual case that at most one is waiting.
     var startOrder: [Int]? {
         guard !self.alerts.isEmpty || self.runbooks.indices.count(where: { !self.runbooks[$0].fired.isEmpty }) > 1
         else {

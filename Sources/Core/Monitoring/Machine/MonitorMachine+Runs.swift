@@ -5,10 +5,10 @@ import RunCore
 import RunPlan
 package import RunVocabulary
 
-/// What becomes of the runs that were asked for.
+/// Tracks the requested runs.
 extension MonitorMachine {
     mutating func update(_ run: RunID, _ body: (inout KnownRun) -> Void) {
-        // From the end, and where they lie: what is under way began last, and a thousand have ended before it.
+        // Search from the end and without copies, because active runs follow up to a thousand ended ones.
         if let index = self.runs.indices.last(where: { self.runs[$0].run == run }) {
             body(&self.runs[index])
         }
@@ -34,7 +34,7 @@ extension MonitorMachine {
         self.remember(triggered)
     }
 
-    /// The runs of a runbook that have not ended, whoever asked for them.
+    /// Returns the active runs of a runbook, both manual and triggered.
     package func unended(of runbook: String) -> [KnownRun] {
         self.runs.filter { $0.runbook == runbook && $0.ended == nil }
     }
@@ -68,7 +68,9 @@ extension MonitorMachine {
         self.effects.append(.carryOut(run))
     }
 
-    /// People are agreeing that a run begins: says why it must not yet, or keeps a place for it.
+    /// Handles an approval to start a run.
+    ///
+    /// Returns the reason that it cannot start yet, or reserves a slot and returns `nil`.
     package mutating func admit(_ run: RunID) -> String? {
         guard let known = self.runs.last(where: { $0.run == run }) else {
             return nil
@@ -96,15 +98,15 @@ extension MonitorMachine {
         return nil
     }
 
-    /// Far longer than it takes to write a vote down.
+    /// How long a slot stays reserved, which is far longer than journaling a vote takes.
     private static let placeKeeping = Milliseconds.seconds(5)
 
-    /// Why our own connection is suspect, if it is.
+    /// The reason that our own connectivity is suspect, or `nil`.
     package var blindness: String? {
         GuardRails.blindness(self.health, of: self.schedule.nodes.count)
     }
 
-    /// A run that began for the same condition, in this life or an earlier one, which has held ever since as far as anybody saw.
+    /// Returns the run that was already started for this failure, possibly by a previous daemon.
     func runAlreadyHealing(_ runbook: String, _ firing: WatchedRunbook.Firing) -> RunID? {
         firing.run
             ?? self.runs.first { run in
@@ -124,7 +126,8 @@ extension MonitorMachine {
         self.decide(Decision(runbook: runbook, kind: .refused, at: self.now, reason: reason))
     }
 
-    /// Once for as long as it waits: of a batch many may be in doubt together.
+    /// Notifies operators that a run is in doubt, once per wait, because many commands of a batch may be in doubt
+    /// together.
     mutating func tellOfDoubt(_ run: RunID, _ message: String) {
         if let known = self.runs.last(where: { $0.run == run }), !known.isDoubtTold {
             self.update(run) { $0.isDoubtTold = true }
@@ -152,7 +155,7 @@ extension MonitorMachine {
         self.planToSeeWhetherItHelped(run)
     }
 
-    /// Whoever was turned away for want of a place has the first claim to the one that is free.
+    /// Offers a free slot to the first approved run that was turned away by the concurrency limit.
     mutating func offerPlace() {
         guard let index = self.runs.indices.first(where: { self.runs[$0].wantsPlace && self.runs[$0].ended == nil }),
             self.guardRails.holdForPlace(at: self.now) == nil
@@ -176,7 +179,7 @@ extension MonitorMachine {
         else {
             return
         }
-        // By then every node has been looked at often enough to change one's mind.
+        // Allow enough probes for the hysteresis to change each node's health.
         let looks = max(self.settings.downAfter, self.settings.upAfter) + 1
         let subject = known.isForCondition ? known.subject : nil
         self.afterwards[Start(runbook: known.runbook, subject: subject)] = Afterwards(
@@ -195,7 +198,7 @@ extension MonitorMachine {
         where after.at <= self.now {
             self.afterwards[start] = nil
             let name = start.runbook
-            // What came after the run was none of its business.
+            // A failure that began after the run is not attributed to it.
             guard let runbook = self.runbooks.first(where: { $0.name == name }),
                 let holding = runbook.holding.first(where: { $0.subject == start.subject }),
                 holding.since <= after.ended || holding.run == after.run
@@ -212,7 +215,7 @@ extension MonitorMachine {
                 "Run \(after.run) of '\(name)' \(text). The runbook will not start again until the trigger "
                     + "has cleared."
             )
-            // No news for the log, which has the message; whoever asks why hears more than that it was started.
+            // The log already has this message. Record the decision, so that a status query shows more than the start.
             let decision = runbook.decision(
                 .refused,
                 at: self.now,

@@ -4,9 +4,9 @@
 import RunPlan
 import RunVocabulary
 
-/// What follows from a verdict of the guard rails on a condition that has fired.
+/// Applies the guard rails' verdicts to conditions that have fired.
 extension MonitorMachine {
-    /// Acts upon the first that need not wait: one subject that rests holds up no other.
+    /// Acts on the first firing that is not deferred, so that one subject's cooldown does not block the others.
     mutating func judgeFirings(_ index: Int) {
         let runbook = self.runbooks[index]
         let verdicts = runbook.firings.map {
@@ -72,7 +72,7 @@ extension MonitorMachine {
         case alert(AlertQueue.Waiting)
     }
 
-    /// Asks for a start, unless people must agree first and there is nobody to ask.
+    /// Requests a start, unless it needs approval and no approvers are configured.
     mutating func launch(
         _ runbook: WatchedRunbook,
         _ parameters: [String: Fact],
@@ -95,7 +95,7 @@ extension MonitorMachine {
                 self.tellThatItIsRefused(runbook, reason, obstacle)
                 return false
             }
-            // How many are down when people agree, nobody knows yet.
+            // The number of nodes that will be down at approval time is not known yet.
             plan = (plan.isForMassFailure ? plan.oneAtATime : plan).asking(
                 self.settings.askFrom,
                 for: self.settings.askFor,
@@ -127,7 +127,9 @@ extension MonitorMachine {
         return true
     }
 
-    /// Which of the runbook's nodes do not serve or cannot be seen, in a sentence each; empty where all serve.
+    /// Describes the runbook's down nodes and its unknown nodes, in one sentence each.
+    ///
+    /// Empty if all are serving.
     func troubles(of runbook: WatchedRunbook) -> String {
         func sentence(_ words: String, _ health: HealthModel.Health) -> String {
             let nodes = runbook.scope.filter { self.health(of: $0) == health }.sorted()

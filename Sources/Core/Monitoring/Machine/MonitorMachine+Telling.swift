@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// What people are told, and how often.
+/// Sends and rate-limits notifications.
 extension MonitorMachine {
     mutating func tell(
         _ severity: Severity,
@@ -23,7 +23,9 @@ extension MonitorMachine {
         self.effects.append(.tell(notice))
     }
 
-    /// Says so when it begins, and again where it takes long and nobody knows until when; before the decision is taken down.
+    /// Notifies operators when a wait begins, and reminds them if it is long and has no known end.
+    ///
+    /// Call it before recording the decision.
     mutating func tellThatItWaits(_ runbook: WatchedRunbook, _ message: String, until end: Instant?) {
         let isNew = self.decisions[runbook.name]?.kind != .held
         if self.tellings.waits(runbook.name, isNew: isNew, isOpen: end == nil, at: self.now) {
@@ -41,12 +43,14 @@ extension MonitorMachine {
         )
     }
 
-    /// Of so many runbooks the reasons are told one by one.
+    /// The maximum number of runbooks whose reasons are listed individually.
     private static let silencesShown = 5
 
-    /// A trigger that cannot be told for longer than it must hold is told to people: nothing starts for it, and it may be the outage that it is there for.
+    /// Notifies operators of triggers that have been unknown for longer than their hold time.
     ///
-    /// One cause often silences several runbooks, so there is one message for all of them. Where most nodes cannot be seen, or one flaps, people know.
+    /// An unknown trigger starts no run, but may be caused by the outage that it should detect. One cause often affects
+    /// several runbooks, so they share one message. No message is sent if most nodes are unknown or a node is flapping,
+    /// because those have their own notifications.
     mutating func tellWhatCannotBeTold() {
         let isDue = self.runbooks.indices.contains { index in
             self.runbooks[index].silences.dueAt.map { $0 <= self.now } ?? false && self.mayTell(self.runbooks[index])

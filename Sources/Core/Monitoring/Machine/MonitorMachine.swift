@@ -6,16 +6,17 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// Watches a cluster: says when which node is looked at, what is thought of it, and which runbook starts, waits or does not start, and why.
+/// Monitors a cluster by scheduling probes, tracking node health, and deciding whether each runbook starts, waits or is
+/// refused.
 ///
 /// ```
-///     looks ──▶ health ──▶ triggers ──▶ guard rails ──▶ start, ask first, hold, refuse
+///     probes ──▶ health ──▶ triggers ──▶ guard rails ──▶ start, ask first, hold, refuse
 /// ```
 ///
-/// It reads no clock, draws no lots and touches nothing; the daemon carries out its effects, and the same events give the same effects. What must
-/// survive a restart is not in here: the runs are in the store, and so is a freeze.
+/// The machine is deterministic. It reads no clock, uses no randomness and performs no I/O, and the daemon executes its
+/// effects. Runs and freezes must survive a restart, so they are kept in the store.
 package struct MonitorMachine: Hashable, Sendable {
-    /// How many runs are remembered; far more than the limits can ask about.
+    /// The maximum number of runs to remember, which is far more than any limit needs.
     static let runLimit = 1_000
 
     private(set) var settings: MonitorSettings
@@ -23,10 +24,10 @@ package struct MonitorMachine: Hashable, Sendable {
     private(set) var schedule: ProbeScheduler
     private(set) var health: HealthModel
     private var book: MonitorResults
-    /// The critical ones first.
+    /// The runbooks, critical ones first.
     var runbooks: [WatchedRunbook]
     var alerts = AlertQueue()
-    /// How often alerts came that must come several times, by runbook.
+    /// The occurrence counts of alerts that must occur several times, by runbook.
     var comings: [String: OccurrenceCounter] = [:]
     private var timetable: CronTriggers
     private let watchedUntil: Instant?
@@ -37,34 +38,34 @@ package struct MonitorMachine: Hashable, Sendable {
     var decisions: [String: Decision] = [:] {
         didSet { self.decided = self.runbooks.map { self.decisions[$0.name]?.kind } }
     }
-    /// Their kinds, by the places of the runbooks: each look asks.
+    /// The kinds of the decisions by runbook index, for fast access after each probe result.
     private(set) var decided: [Decision.Kind?]
     package var history = DecisionHistory()
-    /// When people were last told of a runbook that it waits, or that nobody can tell whether it must start.
+    /// The times at which operators were last notified that a runbook is waiting or that its trigger is unknown.
     var tellings = ReminderSchedule()
-    /// Since when a held runbook is looked at again.
+    /// The time at which each deferred runbook is reevaluated.
     var holdUntil: [String: Instant] = [:]
-    /// Since when alerts that are held are looked at again.
+    /// The time at which each runbook's deferred alerts are reevaluated.
     var alertHoldUntil: [String: Instant] = [:]
-    /// Starts that were asked for and not answered.
+    /// The requested starts that have no reply yet.
     var starting: [Start: Beginning] = [:]
-    /// When to look whether a run that ended has helped.
+    /// The pending checks of whether an ended run fixed its failure.
     var afterwards: [Start: Afterwards] = [:]
     var runs: [KnownRun]
     package private(set) var freeze: Freeze?
     private var load: LoadReading?
     private(set) var began = Instant(milliseconds: 0)
-    /// When conditions last went on with what was known of them before: at the beginning, or with other nodes.
+    /// The last time that conditions inherited earlier state, at startup or after an inventory change.
     private(set) var inheritedAt = Instant(milliseconds: 0)
     private var clockOffset = Milliseconds.zero
-    /// Alerts that no runbook asks for since the configuration was changed, and until when they wait for one.
+    /// Alerts that match no runbook since a configuration change, with the end of their grace period.
     var strays: [Stray] = []
-    /// When people were last told what a runbook that only observes could do.
+    /// The time of the last planned-run notification for each runbook in observe mode.
     var plannedAt: [String: Instant] = [:]
     var wasBlind = false
     var voice = NotificationRateLimiter()
     package private(set) var now = Instant(milliseconds: 0)
-    /// When `clockReached` is due; nothing before the first event.
+    /// The time at which `clockReached` is due, or `nil` before the first event.
     package private(set) var wakeAt: Instant?
     var effects: [MonitorEffect] = []
 
@@ -73,11 +74,11 @@ package struct MonitorMachine: Hashable, Sendable {
         let subject: String?
     }
 
-    /// What is known of a run before there is one.
+    /// The data of a run that was requested but has not started.
     struct Beginning: Hashable, Sendable {
-        /// The alert that it answers; nothing when a condition asked for it.
+        /// The alert that it handles, or `nil` if a condition requested it.
         let alert: Alert?
-        /// The name of the condition that asked for it otherwise.
+        /// The name of the condition that requested it, if any.
         let condition: String?
         let parameters: [String: Fact]
         let locks: [String]
@@ -99,10 +100,11 @@ package struct MonitorMachine: Hashable, Sendable {
         let at: Instant
     }
 
-    /// Takes over from an earlier life.
+    /// Creates a machine that continues from a previous daemon's state.
     ///
-    /// The triggered runs go as far back as any limit asks, in any order; the zones are those that the runbooks' times and the maintenance
-    /// windows go by; it handled every time that came before `watchedUntil`. Alerts that have an answer are counted where they must come several times.
+    /// The triggered runs may be in any order, and must go back as far as any limit needs. The zones are those of the
+    /// runbooks' schedules and the maintenance windows. The previous daemon handled every cron occurrence before
+    /// `watchedUntil`. Answered alerts count towards occurrence thresholds.
     package init(
         settings: MonitorSettings,
         inventory: Inventory,
@@ -136,10 +138,10 @@ package struct MonitorMachine: Hashable, Sendable {
         }.map(\.element)
     }
 
-    /// Goes on with other settings, nodes and runbooks.
+    /// Applies new settings, nodes and runbooks.
     ///
-    /// What is known of nodes that stay, of runs and of alerts is kept, and so is what a runbook has seen that is the same as before. The
-    /// condition of another one, or over other nodes, has to hold from the beginning.
+    /// The state of remaining nodes, runs, alerts and unchanged runbooks is kept. If a runbook or its nodes changed,
+    /// its conditions' hold times start again.
     package mutating func reconfigure(
         settings: MonitorSettings,
         inventory: Inventory,
@@ -148,7 +150,7 @@ package struct MonitorMachine: Hashable, Sendable {
         at moment: Instant
     ) -> [MonitorEffect] {
         self.now = max(self.now, moment)
-        // What was refused for want of anybody to ask is judged again when there is somebody.
+        // A start that was refused for lack of approvers is reevaluated once there are some.
         let isSameView =
             inventory == self.inventory && settings.staleAfter == self.settings.staleAfter
             && settings.askFrom.isEmpty == self.settings.askFrom.isEmpty
@@ -166,7 +168,7 @@ package struct MonitorMachine: Hashable, Sendable {
                 if isSameView, let same {
                     return same
                 }
-                // Its nodes have to be seen anew; the failure is the same.
+                // Its nodes must be probed again, but the failure episode continues.
                 var heir = runbook
                 let memory = old.first { $0.name == runbook.name }?.memory ?? [:]
                 heir.inherit(memory, until: same?.scope == runbook.scope ? end : nil)
@@ -192,7 +194,7 @@ package struct MonitorMachine: Hashable, Sendable {
         return self.handle(.clockReached(at: self.now))
     }
 
-    /// Worked out once after each event: whoever asked for it from outside would copy the machine first.
+    /// Computes the next wake-up once per event, because a computed property would make callers copy the machine.
     private mutating func setAlarm() {
         var soonest = Soonest()
         soonest.add(self.schedule.wakeAt)
@@ -201,7 +203,7 @@ package struct MonitorMachine: Hashable, Sendable {
         for index in self.runbooks.indices {
             soonest.add(self.runbooks[index].wakeAt())
         }
-        // Nearly always there is none of these.
+        // These are almost always empty.
         if !self.flaps.flapping.isEmpty {
             soonest.add(self.flaps.wakeAt(self.settings))
         }
@@ -220,12 +222,14 @@ package struct MonitorMachine: Hashable, Sendable {
         self.wakeAt = soonest.moment
     }
 
-    /// What is known of conditions, for the next watch: a failure does not begin anew because we do.
+    /// The condition state to persist, so that a daemon restart does not start a new failure.
     package var memory: [String: ConditionSnapshot] {
         self.runbooks.reduce(into: self.flaps.memory) { $0.merge($1.memory) { first, _ in first } }
     }
 
-    /// Goes on with what an earlier watch left; what it saw hold has held ever since only if it ended a moment ago.
+    /// Restores a previous daemon's state.
+    ///
+    /// A condition counts as continuously true only if that daemon stopped very recently.
     package mutating func inherit(_ memory: [String: ConditionSnapshot], at moment: Instant) {
         self.flaps.inherit(memory, of: self.schedule.nodes)
         let isRecent = self.watchedUntil.map { moment.elapsed(since: $0) <= self.settings.staleAfter + Self.markPause }
@@ -236,7 +240,7 @@ package struct MonitorMachine: Hashable, Sendable {
         }
     }
 
-    /// How old the word may be until when somebody watched, while somebody does.
+    /// The maximum age of the persisted liveness timestamp while the daemon is running.
     private static let markPause = Milliseconds.seconds(30)
 
     /// The last decision on each runbook, by name.
@@ -246,7 +250,7 @@ package struct MonitorMachine: Hashable, Sendable {
         else {
             return self.decisions[runbook]
         }
-        // While nothing happens its words go on changing, and are put together when somebody asks.
+        // An idle decision's text changes constantly, so it is built on demand.
         return watched.idleDecision(at: self.now)
     }
 
@@ -254,12 +258,12 @@ package struct MonitorMachine: Hashable, Sendable {
         self.runbooks.map(\.name)
     }
 
-    /// Alerts that nobody has acted upon.
+    /// The number of unhandled alerts.
     package var waitingAlerts: Int {
         self.alerts.count
     }
 
-    /// Whether every node has been looked at.
+    /// Whether every node has been probed.
     package var hasSeenAll: Bool {
         self.health.seen == self.schedule.nodes.count
     }
@@ -278,7 +282,7 @@ package struct MonitorMachine: Hashable, Sendable {
             self.heartbeatAt = self.settings.heartbeat.map { self.now + $0 }
             self.keepTime()
             if self.runs.contains(where: \.isTakenUp) {
-                // They act only when it is known whether we can see.
+                // Alerts cannot start runs until our connectivity is known.
                 self.schedule.hurry(self.health)
             }
         case .clockReached: self.clockReached()
@@ -325,7 +329,7 @@ package struct MonitorMachine: Hashable, Sendable {
         return self.effects
     }
 
-    // MARK: Looking
+    // MARK: Probing
 
     private mutating func clockReached() {
         for index in self.runbooks.indices {
@@ -348,7 +352,7 @@ package struct MonitorMachine: Hashable, Sendable {
         self.sayThatWeLive()
     }
 
-    /// Until when every time of a `cron:` was handled, by the machine's clock.
+    /// The wall-clock time up to which all cron occurrences have been handled.
     package var timesHandled: Instant {
         self.now + self.clockOffset
     }
@@ -367,7 +371,9 @@ package struct MonitorMachine: Hashable, Sendable {
         )
     }
 
-    /// Whoever does not hear this any more knows that nobody watches.
+    /// Sends the heartbeat notification if it is due.
+    ///
+    /// A missing heartbeat shows that the daemon is down.
     private mutating func sayThatWeLive() {
         guard let due = self.heartbeatAt, due <= self.now, let pause = self.settings.heartbeat else {
             return
@@ -385,7 +391,7 @@ package struct MonitorMachine: Hashable, Sendable {
         )
     }
 
-    /// When the last round of looks was completed.
+    /// The time at which the last round of probes completed.
     package var lastRound: Instant? {
         self.rounds.last
     }
@@ -401,7 +407,8 @@ package struct MonitorMachine: Hashable, Sendable {
         }
     }
 
-    /// When the times of a runbook come next, what was missed, which of its nodes flap, and how often its alerts came; nothing when there is none of that.
+    /// Describes a runbook's next and missed cron occurrences, flapping nodes and alert counts, or returns `nil` if
+    /// there are none.
     package func outlook(of runbook: String) -> String? {
         let scope = self.runbooks.first { $0.name == runbook }?.scope ?? []
         let flaps = self.flaps.flapping.intersection(scope).sorted { $0.text < $1.text }.prefix(Self.namesShown)
@@ -412,23 +419,22 @@ package struct MonitorMachine: Hashable, Sendable {
         return texts.isEmpty ? nil : texts.joined(separator: "; ")
     }
 
-    /// Of the nodes that flap.
+    /// The maximum number of flapping nodes to name.
     private static let namesShown = 5
 
-    /// The nodes that change too often to be believed.
     package var flappingNodes: Set<NodeName> {
         self.flaps.flapping
     }
 
     private mutating func looked(_ reports: [ProbeReport], by monitor: String) {
         for report in reports {
-            // A node that was taken out meanwhile is none of ours any more.
+            // Ignore a node that was removed in the meantime.
             guard let node = report.target, let place = self.schedule.answered(node, by: monitor) else {
                 continue
             }
             self.rounds.answered(place, at: self.now)
             let monitors = self.book.monitors(of: node)
-            // Asked for before the configuration was changed, by a monitor that is gone.
+            // Ignore a result from a monitor that a configuration change has removed.
             guard monitors.isEmpty || monitors.contains(where: { $0.name == monitor }) else {
                 continue
             }
@@ -464,7 +470,9 @@ package struct MonitorMachine: Hashable, Sendable {
         }
     }
 
-    /// A run whose condition does not hold any more is told so, once; it goes on, since its own looks say whether it must.
+    /// Notifies a run, once, that its condition is no longer true.
+    ///
+    /// The run continues, because its own probes decide whether it is still needed.
     private mutating func tellWhatIsOver() {
         for index in self.runs.indices
         where self.runs[index].ended == nil && self.runs[index].isForCondition && !self.runs[index].wasTold {
@@ -494,7 +502,9 @@ package struct MonitorMachine: Hashable, Sendable {
         )
     }
 
-    /// Whether the guard rails have what they go by, which they have not right after a start; what they lack is asked for at once.
+    /// Returns whether the guard rails have their inputs, and requests the missing ones at once.
+    ///
+    /// They are missing right after startup.
     mutating func getsAcquainted() -> Bool {
         guard self.hasSeenAll else {
             self.schedule.hurry(self.health)

@@ -3,13 +3,15 @@
 
 import RunVocabulary
 
-/// Keeps a storm of messages from burying the ones that matter.
+/// Rate-limits notifications, so that a storm does not bury the important ones.
 ///
-/// What the watch decides about one start after the other is the least of them, and has a share of its own. What is critical has places that
-/// nothing else can take.
+/// Notifications about individual start decisions have the lowest priority and their own quota. Critical notifications
+/// have a reserved quota.
 struct NotificationRateLimiter: Hashable, Sendable {
     enum Weight: Hashable, Sendable, CaseIterable {
-        /// That something waits, is refused or would start: in a storm there is one for each alert.
+        /// A deferred, refused or observed start.
+        ///
+        /// An alert storm produces one for each alert.
         case decision
         case usual
         case critical
@@ -25,10 +27,12 @@ struct NotificationRateLimiter: Hashable, Sendable {
     private var said: [Weight: [Instant]] = [:]
     private var swallowed = 0
 
-    /// When each topic was last spoken of.
+    /// The time of the last notification on each topic.
     private var topics: [String: Instant] = [:]
 
-    /// The message as it may be said now, or nothing; the first on a topic is said whatever the others have used up.
+    /// Returns the message to send, or `nil` if it is rate-limited.
+    ///
+    /// The first message on a topic is exempt from the quota.
     mutating func say(_ message: String, _ weight: Weight, on topic: String? = nil, at moment: Instant) -> String? {
         var moments = self.said[weight, default: []].filter { moment.elapsed(since: $0) < MonitorSettings.tellWindow }
         let isNews = topic.map {
@@ -49,21 +53,23 @@ struct NotificationRateLimiter: Hashable, Sendable {
     }
 }
 
-/// When people were last told of each runbook that it cannot do its work for now: once at the beginning, and again where it takes long.
+/// Schedules the notifications that a runbook is blocked: one at the start, and reminders if it stays blocked.
 struct ReminderSchedule: Hashable, Sendable {
     private struct Reminder: Hashable, Sendable {
         var at: Instant
-        /// Whether it was of what is so now, rather than of the time before.
+        /// Whether the notification was about the current wait and not an earlier one.
         var isOfThis = true
     }
 
     private var waiting: [String: Reminder] = [:]
     private var silence: [String: Instant] = [:]
 
-    /// Between two reminders.
+    /// The interval between reminders.
     private static let reminder = Milliseconds.minutes(60)
 
-    /// Says whether to tell that a runbook waits; `isNew` is whether it only begins to, `isOpen` whether nobody knows until when.
+    /// Returns whether to notify that a runbook is waiting.
+    ///
+    /// `isNew` means that the wait has just begun, and `isOpen` that its end is unknown.
     mutating func waits(_ runbook: String, isNew: Bool, isOpen: Bool, at moment: Instant) -> Bool {
         guard let last = self.waiting[runbook] else {
             self.waiting[runbook] = Reminder(at: moment)
@@ -79,7 +85,7 @@ struct ReminderSchedule: Hashable, Sendable {
         return true
     }
 
-    /// Says whether to tell that nobody knows if a runbook must start.
+    /// Returns whether to notify that a runbook's trigger is unknown.
     func mayTellOfSilence(_ runbook: String, at moment: Instant) -> Bool {
         self.silence[runbook].map { moment.elapsed(since: $0) >= MonitorSettings.tellWindow } ?? true
     }

@@ -4,13 +4,13 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What the next watch has to know of a condition, so that a restart changes nothing.
+/// The persisted state of a condition, which lets a restarted daemon continue unchanged.
 package struct ConditionSnapshot: Hashable, Sendable, Codable {
-    /// Since when it holds, if it does.
+    /// The time since which the condition has been true, if it is true.
     package var since: Instant?
-    /// What it gives to a run since then, if it gives anything.
+    /// The parameters that it has produced since then, if any.
     package var parameters: [String: Fact]?
-    /// When it came to hold, where that is counted, since it last did so often enough.
+    /// The times at which it became true since it last reached its occurrence threshold.
     package var comings: [Instant] = []
     package var enough: Instant?
     package var calledOff: Instant?

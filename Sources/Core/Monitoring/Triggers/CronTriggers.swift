@@ -5,26 +5,26 @@ import CronCalendar
 import RunPlan
 import RunVocabulary
 
-/// When the `cron:` triggers of the runbooks come next, and what came while nobody watched.
+/// Tracks the next occurrence of each `cron:` trigger, and the occurrences missed while the daemon was not running.
 ///
-/// A time becomes an alert when it comes, and waits in the same line: it is on disk before anything follows from it, and the same time is
-/// acted upon once, whoever dies in between.
+/// A due occurrence becomes an alert and joins the alert queue. It is persisted before it has any effect, so it is
+/// handled once even across a crash.
 struct CronTriggers: Hashable, Sendable {
     struct Entry: Hashable, Sendable {
         let runbook: String
         let trigger: PlanAlert
         let schedule: CronSchedule?
         let zone: ZoneRules?
-        /// By the machine's clock.
+        /// The next occurrence, in wall-clock time.
         var next: Instant?
         var missed: String?
     }
 
-    /// A time that is further back than this came while nobody watched.
+    /// An occurrence older than this counts as missed.
     private static let patience = Milliseconds.minutes(1)
 
     private var entries: [Entry]
-    /// How far the machine's clock is ahead of the moments that are handed in.
+    /// The offset of the wall clock from the times that are passed in.
     private var offset = Milliseconds.zero
 
     init(_ runbooks: [WatchedRunbook], zones: [String: ZoneRules]) {
@@ -40,14 +40,18 @@ struct CronTriggers: Hashable, Sendable {
         }
     }
 
-    /// From now on; what came since somebody last watched was missed.
+    /// Starts the schedule.
+    ///
+    /// Occurrences since `watchedUntil` count as missed.
     mutating func begin(at moment: Instant, watchedUntil: Instant?) {
         for index in self.entries.indices {
             self.entries[index].next = self.entries[index].next(after: min(watchedUntil ?? moment, moment))
         }
     }
 
-    /// The same for other runbooks; what is in both goes on.
+    /// Returns the schedule for a new set of runbooks.
+    ///
+    /// Unchanged triggers keep their state.
     func adjusted(to runbooks: [WatchedRunbook], zones: [String: ZoneRules], at moment: Instant) -> Self {
         var table = Self(runbooks, zones: zones)
         table.offset = self.offset
@@ -61,7 +65,9 @@ struct CronTriggers: Hashable, Sendable {
         return table
     }
 
-    /// Times that a clock skips are missed; those that it shows again come again, and are known as alerts that were there before.
+    /// Handles a clock change.
+    ///
+    /// Skipped occurrences are missed. Repeated ones fire again and are deduplicated as alerts.
     mutating func clockWasSet(ahead offset: Milliseconds, at moment: Instant) {
         for index in self.entries.indices where offset < self.offset {
             self.entries[index].next = self.entries[index].next(after: moment + offset)
@@ -77,7 +83,7 @@ struct CronTriggers: Hashable, Sendable {
         return soonest.moment.map { Instant(milliseconds: $0.milliseconds - self.offset.count) }
     }
 
-    /// What has come by now: a wish for each time that is acted upon, and a sentence for what was missed.
+    /// Returns a run request for each due occurrence, and a description of the missed ones.
     mutating func due(at now: Instant) -> (wishes: [RunRequest], missed: [Missed]) {
         let moment = now + self.offset
         var wishes: [RunRequest] = []
@@ -111,7 +117,7 @@ struct CronTriggers: Hashable, Sendable {
         let text: String
     }
 
-    /// When the runbook's times come next, and what was missed; nothing for one that has none.
+    /// Describes the runbook's next and missed occurrences, or returns `nil` if it has no schedule.
     func outlook(of runbook: String, at moment: Instant) -> String? {
         let texts = self.entries.filter { $0.runbook == runbook }.flatMap { entry -> [String] in
             guard let zone = entry.zone, entry.schedule != nil else {

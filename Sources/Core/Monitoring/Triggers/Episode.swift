@@ -4,19 +4,20 @@
 import RunPlan
 import RunVocabulary
 
-/// One failure for which a condition has fired, kept so that it is known again when the condition fires once more.
+/// One failure for which a condition fired, kept for deduplication when the condition fires again.
 ///
-/// A silence, a changed file or a restart of the daemon make it unknown for a while whether the condition holds, and make no second failure. But beside a
-/// node that stays unknown no condition over all nodes is ever known to fail, so the nodes that were down have to tell: it is over when one of them is
-/// seen up. In doubt it is another failure, for the brake bounds what is healed twice and nothing bounds what is never healed.
+/// A probe timeout, a reload or a daemon restart makes the condition unknown for a while, but does not start a new
+/// failure. While any node stays unknown, a condition over all nodes is never known to be false, so the episode ends
+/// when one of the nodes that were down (the witnesses) is seen up. An unclear case counts as a new failure: the
+/// circuit breaker limits repeated healing, but nothing limits a missed one.
 struct Episode: Hashable, Sendable, Codable {
     let subject: String?
-    /// When the condition had held for long enough.
+    /// The time at which the condition first fired.
     let came: Instant
     let witnesses: Set<NodeName>
-    /// What was started for it.
+    /// The run that was started for it.
     var run: RunID?
-    /// Since when the condition is not known to hold of it.
+    /// The time since which the condition is no longer known to be true for this subject.
     var brokenAt: Instant?
 
     private enum CodingKeys: String, CodingKey {
@@ -28,11 +29,11 @@ struct Episode: Hashable, Sendable, Codable {
     }
 }
 
-/// The episodes of one runbook, by the places of its conditions.
+/// The episodes of one runbook, by condition index.
 struct Episodes: Hashable, Sendable {
-    /// More subjects or witnesses than this are a mass failure.
+    /// More subjects or witnesses than this indicate a mass failure.
     private static let limit = 100
-    /// After a longer break anything may have happened.
+    /// An episode that is interrupted for longer than this is closed.
     private static let longestBreak = Milliseconds.minutes(10)
 
     private var open: [[Episode]]
@@ -59,12 +60,12 @@ struct Episodes: Hashable, Sendable {
         }
     }
 
-    /// Takes in that a condition has fired; says when it first did for this failure.
+    /// Records that a condition fired, and returns the time at which it first fired for this failure.
     mutating func fired(_ condition: Int, about subject: String?, at moment: Instant) -> Instant {
         self.interrupt(condition, at: moment)
         let down = self.down
         self.open[condition].removeAll { episode in
-            // Where no subject says what it is about, one more node that is down is another failure.
+            // Without a subject, an additional down node means a new failure.
             let isAnother = subject == nil && !down.isSubset(of: episode.witnesses)
             return isAnother || moment.elapsed(since: episode.brokenAt ?? moment) > Self.longestBreak
         }
@@ -73,7 +74,9 @@ struct Episodes: Hashable, Sendable {
         return self.open[condition][place].came
     }
 
-    /// The condition is not known to hold of the same any more; without a witness nobody could tell whether it ends meanwhile.
+    /// Records that the condition is no longer known to be true for the same subject.
+    ///
+    /// Episodes without witnesses are closed, because their end could not be detected.
     mutating func interrupt(_ condition: Int, at moment: Instant) {
         self.open[condition].removeAll { $0.witnesses.isEmpty }
         for place in self.open[condition].indices where self.open[condition][place].brokenAt == nil {
@@ -86,7 +89,7 @@ struct Episodes: Hashable, Sendable {
         self.open[condition][place].run = run
     }
 
-    /// Of the one that there is, or of a new one.
+    /// Returns the index of the subject's episode, creating the episode if needed.
     private mutating func place(of subject: String?, _ condition: Int, at moment: Instant) -> Int {
         if let known = self.open[condition].firstIndex(where: { $0.subject == subject }) {
             return known

@@ -5,9 +5,9 @@ import RunCore
 package import RunPlan
 package import RunVocabulary
 
-/// The conditions that call a runbook's triggers off: `unless: { condition: … }`.
+/// The inhibit conditions of a runbook's triggers, from `unless: { condition: … }`.
 ///
-/// A trigger is known by its place: first come the plan's conditions, then its alerts and times.
+/// Triggers are identified by index: the plan's conditions come first, then its alerts and schedules.
 struct InhibitRules: Hashable, Sendable {
     private struct Watched: Hashable, Sendable {
         let place: Int
@@ -46,14 +46,14 @@ struct InhibitRules: Hashable, Sendable {
         }
     }
 
-    /// Whether it is known now that the trigger of this place is called off.
+    /// Whether the trigger at this index is currently known to be inhibited.
     func hold(_ place: Int) -> Bool {
         self.watched.contains { $0.place == place && $0.holds }
     }
 }
 
 extension Plan {
-    /// For how long alerts count that have an answer, because several must come or one calls others off; nothing if there is none of that.
+    /// How long handled alerts stay relevant for occurrence counts and inhibition, or `nil` if the plan uses neither.
     package var alertMemory: Milliseconds? {
         let alerts = self.alerts ?? []
         let callOffs = alerts.compactMap(\.unless) + self.triggers.compactMap(\.unless)
@@ -62,7 +62,7 @@ extension Plan {
 }
 
 extension PlanInhibitor {
-    /// Ends a sentence: `'alert: KafkaBrokerUp' comes`.
+    /// A clause for the end of a sentence, naming what inhibits the trigger.
     var words: String {
         switch self.sign {
         case .condition: "'\(self.text)' holds"
@@ -70,7 +70,9 @@ extension PlanInhibitor {
         }
     }
 
-    /// Whether an alert calls off what came; nothing came but a condition or a time if there is no other alert.
+    /// Whether `alert` inhibits the trigger.
+    ///
+    /// `other` is the triggering alert, or `nil` for a condition or schedule.
     func isMet(by alert: Alert, for other: Alert? = nil) -> Bool {
         guard case .alert(let expected, let same) = self.sign, alert.fits(expected) else {
             return false

@@ -4,13 +4,13 @@
 import RunPlan
 import RunVocabulary
 
-/// Counts how often something came that starts a runbook only when it has come often enough.
+/// Counts occurrences for triggers that must fire several times before they start a runbook.
 struct OccurrenceCounter: Hashable, Sendable {
-    /// What was counted of one trigger.
+    /// The count of one trigger.
     struct Count: Hashable, Sendable {
-        /// Since it was last often enough.
+        /// The occurrences since the threshold was last reached.
         var moments: [Instant] = []
-        /// When that was.
+        /// The time at which the threshold was last reached.
         var enough: Instant?
     }
 
@@ -21,7 +21,9 @@ struct OccurrenceCounter: Hashable, Sendable {
         set { self.counts[trigger] = newValue == Count() ? nil : newValue }
     }
 
-    /// Takes in that the trigger of this place came; says whether that is often enough, and then begins anew.
+    /// Records an occurrence of a trigger.
+    ///
+    /// Returns whether it reaches the threshold, which resets the count.
     mutating func come(_ trigger: Int, _ times: PlanTimes?, at moment: Instant) -> Bool {
         guard let times else {
             return true
@@ -32,7 +34,9 @@ struct OccurrenceCounter: Hashable, Sendable {
         return isEnough
     }
 
-    /// The same for a condition, which an earlier watch may have counted already: it comes once at a time.
+    /// Records an occurrence of a condition.
+    ///
+    /// It is deduplicated by time, because a previous daemon may already have counted it.
     mutating func hold(_ trigger: Int, _ times: PlanTimes?, since moment: Instant) -> Bool {
         let known = self[trigger]
         if known.enough == moment || known.moments.contains(moment) {
@@ -45,7 +49,7 @@ struct OccurrenceCounter: Hashable, Sendable {
         self[trigger].moments.filter { moment.elapsed(since: $0) < times.window }
     }
 
-    /// How far it has come, if it has; nothing otherwise.
+    /// Describes the progress towards the threshold, or returns `nil` if the count is zero.
     func text(_ trigger: Int, _ times: PlanTimes?, at moment: Instant) -> String? {
         guard let times, case let count = self.lately(trigger, times, at: moment).count, count > 0 else {
             return nil

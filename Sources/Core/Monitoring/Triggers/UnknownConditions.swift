@@ -3,13 +3,14 @@
 
 import RunVocabulary
 
-/// The conditions of a runbook of which nobody can tell whether they hold, and whether people know of it.
+/// Tracks a runbook's unknown conditions, and whether operators have been notified of them.
 ///
-/// A condition that cannot be told starts nothing, and that may be the very outage it is there for: members that hang, a network that is gone.
+/// An unknown condition starts no run, but its cause may be the outage that the runbook exists for, such as hung
+/// members or a network failure.
 struct UnknownConditions: Hashable, Sendable {
     private struct Silence: Hashable, Sendable {
         let since: Instant
-        /// For how long it may last before people are told.
+        /// How long the condition may stay unknown before operators are notified.
         let patience: Milliseconds
         var isTold = false
     }
@@ -28,12 +29,12 @@ struct UnknownConditions: Hashable, Sendable {
         }
     }
 
-    /// When people are to be told of the next.
+    /// The time at which the next notification is due.
     var dueAt: Instant? {
         self.open.isEmpty ? nil : self.open.values.lazy.filter { !$0.isTold }.map { $0.since + $0.patience }.min()
     }
 
-    /// The one that has lasted longest of those that people do not know of.
+    /// The oldest unknown condition that has not been reported.
     var first: (condition: Int, since: Instant)? {
         self.open.filter { !$0.value.isTold }.min { ($0.value.since, $0.key) < ($1.value.since, $1.key) }
             .map { ($0.key, $0.value.since) }

@@ -5,40 +5,44 @@ import RunCore
 package import RunPlan
 import RunVocabulary
 
-/// A runbook that starts by itself when one of its triggers fires.
+/// A runbook that starts automatically when one of its triggers fires.
 package struct WatchedRunbook: Hashable, Sendable {
     private let pinned: PinnedPlan
     package let parameters: [String: Fact]
-    /// Why people are asked before it starts, although it says 'automatic'; nothing when it was rehearsed well.
+    /// The reason that it needs approval despite `autonomy: automatic`, or `nil` if its tests allow unattended runs.
     package var objection: String?
     private var watches: [TriggerEvaluator]
     private var findings: [TriggerEvaluator.Finding]
-    /// When its conditions were last worked out; before that, nothing is known to be over.
+    /// The time at which its conditions were last evaluated.
+    ///
+    /// No trigger counts as resolved before then.
     private var judgedAt: Instant?
-    /// Whether something was seen since then.
+    /// Whether there are new observations since then.
     private(set) var isBehind = false
-    /// How long its conditions are then left alone; see ``pause(forNodes:)``.
+    /// The minimum interval between evaluations; see ``pause(forNodes:)``.
     private let pause: Milliseconds
-    /// When its conditions came to hold, where that is counted.
+    /// The occurrence counts of conditions that must become true several times.
     private var comings = OccurrenceCounter()
     private var episodes: Episodes
-    /// Which triggers have fired and not been acted upon: one for each subject.
+    /// The triggers that have fired and are not yet handled, one for each subject.
     private(set) var fired: [Int] = []
-    /// Conditions that have come and may still be called off, and when they came.
+    /// The conditions that have fired but can still be inhibited, with their firing times.
     private var patient: [Int: Instant] = [:]
-    /// When conditions were last called off.
+    /// The time at which each condition was last inhibited.
     private var calledOff: [Int: Instant] = [:]
     private var callOffs: InhibitRules
-    /// Which conditions cannot be told.
+    /// The conditions that are unknown.
     var silences = UnknownConditions()
-    /// No silence is spoken of before it has lasted for so long: one look that comes late is none.
+    /// The minimum time that a condition must be unknown before it is reported, so that one late probe is ignored.
     private let leastSilence: Milliseconds
-    /// The nodes that the runbook is about.
+    /// The nodes that the runbook selects.
     let scope: Set<NodeName>
     private let company: PeerGroup
     let nodeParameters: NodeParameters
 
-    /// Takes a value for every parameter that no trigger gives.
+    /// Creates a monitored runbook.
+    ///
+    /// `parameters` must have a value for every parameter that no trigger supplies.
     package init(plan: Plan, parameters: [String: Fact], inventory: Inventory, settings: MonitorSettings) {
         self.pinned = PinnedPlan(plan)
         self.parameters = parameters
@@ -63,14 +67,15 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.leastSilence = staleAfter
     }
 
-    /// A condition over five thousand nodes takes milliseconds to work out, and in a large failure each of a thousand looks a second changes it.
+    /// Returns the minimum interval between evaluations for a number of nodes.
     ///
-    /// So it is worked out every half second then, over a thousand nodes every tenth, and with each look where there are less than a hundred.
+    /// A condition over 5,000 nodes takes milliseconds to evaluate, and in a large outage a thousand probe results per
+    /// second change it. The interval is 500 ms for 5,000 nodes, 100 ms for 1,000, and zero below 100.
     private static func pause(forNodes count: Int) -> Milliseconds {
         count < 100 ? .zero : Milliseconds(Int64(min(count, 10_000) / 10))
     }
 
-    /// When its conditions may be worked out again.
+    /// The earliest time of the next evaluation.
     private var nextJudgement: Instant? {
         self.judgedAt.map { $0 + self.pause }
     }
@@ -79,12 +84,12 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.pinned.plan
     }
 
-    /// The nodes among which the panic threshold is counted, for a run that is given these values.
+    /// Returns the peer group for the panic threshold of a run with these parameters.
     func company(given: [String: Fact]) -> Set<NodeName> {
         self.company.nodes(of: self.plan, parameters: self.parameters.merging(given) { $1 })
     }
 
-    /// The trigger of the runbook that an alert fits, if one does.
+    /// Returns the trigger that matches an alert, if any.
     package func trigger(for alert: Alert) -> PlanAlert? {
         (self.plan.alerts ?? []).first { alert.fits($0) }
     }
@@ -93,7 +98,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         let text: String
     }
 
-    /// The values for a run that answers an alert: what its labels say, and what is there without it.
+    /// Returns the parameters for a run that handles an alert: the configured values plus those from its labels.
     func parameters(from alert: Alert, _ trigger: PlanAlert) throws(MissingLabel) -> [String: Fact] {
         var values = self.parameters
         for pair in trigger.parameters {
@@ -128,7 +133,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.plan.runbook
     }
 
-    /// Whether an alert asks for the runbook, or calls off what does.
+    /// Whether an alert triggers or inhibits the runbook.
     package func isConcerned(by alert: Alert) -> Bool {
         self.trigger(for: alert) != nil || self.isCalledOff(by: alert)
     }
@@ -147,12 +152,12 @@ package struct WatchedRunbook: Hashable, Sendable {
             || (self.plan.alerts ?? []).contains { $0.unless?.isMet(by: alert) ?? false }
     }
 
-    /// Whether conditions call anything off.
+    /// Whether the runbook has inhibit conditions.
     var hasCallOffs: Bool {
         !self.callOffs.isEmpty
     }
 
-    /// Takes in that an alert came, which may call conditions off.
+    /// Records an alert, which may inhibit conditions.
     mutating func hear(_ alert: Alert, at moment: Instant) {
         for (index, trigger) in self.plan.triggers.enumerated() where trigger.unless?.isMet(by: alert) ?? false {
             self.calledOff[index] = moment
@@ -160,13 +165,13 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// Whether it is known now that an alert, or a time, is called off by a condition.
+    /// Whether a condition is currently known to inhibit an alert or cron trigger.
     func isCalledOff(_ trigger: PlanAlert) -> Bool {
         let place = self.plan.alerts?.firstIndex(of: trigger)
         return place.map { self.callOffs.hold(self.plan.triggers.count + $0) } ?? false
     }
 
-    /// What the next watch has to know of its conditions, by their names.
+    /// The state to persist across a restart, by condition name.
     var memory: [String: ConditionSnapshot] {
         var memory: [String: ConditionSnapshot] = [:]
         for (index, watch) in self.watches.enumerated() {
@@ -186,14 +191,16 @@ package struct WatchedRunbook: Hashable, Sendable {
         return memory
     }
 
-    /// Goes on with what an earlier watch knew; a condition that holds by `moment` has held all the time, if it is given.
+    /// Restores a previous daemon's state.
+    ///
+    /// If `moment` is given, a condition that is true by then counts as continuously true.
     mutating func inherit(_ memory: [String: ConditionSnapshot], until moment: Instant?) {
         for index in self.watches.indices {
             guard let known = memory[self.name(of: self.watches[index])] else {
                 continue
             }
             self.comings[index] = OccurrenceCounter.Count(moments: known.comings, enough: known.enough)
-            // An alert that the store has may be later than what was last known.
+            // An alert in the store may be newer than the persisted state.
             self.calledOff[index] = [known.calledOff, self.calledOff[index]].compactMap { $0 }.max()
             if let moment, let since = known.since {
                 self.watches[index].inherit(since: since, parameters: known.parameters ?? [:], until: moment)
@@ -201,7 +208,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// Goes on with the failures that an earlier watch, or the runbook as it was before, had not seen end.
+    /// Restores the open failure episodes of a previous daemon or a previous version of the runbook.
     mutating func inheritEpisodes(_ memory: [String: ConditionSnapshot], watchedUntil moment: Instant) {
         for index in self.watches.indices {
             let known = memory[self.name(of: self.watches[index])]?.episodes ?? []
@@ -210,21 +217,23 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// Takes in that a run was started for a condition that fired, by its name.
+    /// Records that a run was started for the named condition.
     mutating func started(_ run: RunID, for condition: String, about subject: String?, at moment: Instant) {
         for index in self.watches.indices where self.name(of: self.watches[index]) == condition {
             self.episodes.started(run, for: index, about: subject, at: moment)
         }
     }
 
-    /// Another condition, or another time for which it must hold, is none that an earlier watch knew.
+    /// Returns the key of a condition's persisted state.
+    ///
+    /// Changing the condition or its hold time changes the key.
     private func name(of watch: TriggerEvaluator) -> String {
         "\(self.name) \(watch.trigger.holdsFor) \(watch.trigger.condition.text)"
     }
 
-    /// When a condition that holds will have held for long enough.
+    /// Returns the time at which a true condition will reach its hold time.
     ///
-    /// Changes nothing; a runbook is large, and would be copied for whoever only reads it.
+    /// It changes nothing. It is `mutating` only to avoid a copy of this large value.
     mutating func wakeAt() -> Instant? {
         var soonest = Soonest()
         for case .holding(_, let until) in self.findings {
@@ -236,14 +245,16 @@ package struct WatchedRunbook: Hashable, Sendable {
         if self.isBehind {
             soonest.add(self.nextJudgement)
         }
-        // What is due and was not told waits for the next look.
+        // A due notification that was not sent waits for the next probe result.
         if let due = self.silences.dueAt, self.judgedAt.map({ $0 < due }) ?? false {
             soonest.add(due)
         }
         return soonest.moment.map { max($0, self.nextJudgement ?? $0) }
     }
 
-    /// Takes in what was seen; of other nodes than its own it need not know.
+    /// Records an observation.
+    ///
+    /// Nodes outside the runbook's scope are ignored.
     mutating func observe(_ seen: NodeObservation, at moment: Instant) {
         guard self.scope.contains(seen.node) else {
             return
@@ -279,7 +290,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             case .fired(let since):
                 let trigger = self.watches[index].trigger
                 let came = self.episodes.fired(index, about: self.subject(of: index), at: since + trigger.holdsFor)
-                // What it had fired for before was something else, and is over.
+                // The previous firing was for another failure, which has ended.
                 self.spend(index)
                 if self.comings.hold(index, trigger.times, since: came) {
                     self.patient[index] = came
@@ -300,7 +311,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// How long what calls a condition off is waited for.
+    /// Returns how long a condition waits for an inhibiting alert or condition.
     private func patience(_ index: Int) -> Milliseconds {
         self.watches[index].trigger.unless?.within ?? .zero
     }
@@ -321,30 +332,30 @@ package struct WatchedRunbook: Hashable, Sendable {
         }
     }
 
-    /// What fired has been acted upon, or never will be.
+    /// Consumes a firing that has been handled or dropped.
     mutating func spend(_ trigger: Int) {
         if let place = self.fired.firstIndex(of: trigger) {
             self.fired.remove(at: place)
         }
     }
 
-    /// A condition that has held for long enough.
+    /// A condition that has been true for its hold time.
     struct Firing {
-        /// Among the runbook's conditions.
+        /// The index among the runbook's conditions.
         let place: Int
         let trigger: PlanTrigger
         let since: Instant
-        /// What it gives to its run.
+        /// The parameters for its run.
         let parameters: [String: Fact]
-        /// What that run is about; nothing when that is all of the runbook.
+        /// The run's subject, or `nil` for the whole runbook.
         let subject: String?
-        /// By which it is known over a change of the runbook.
+        /// A name that identifies the condition across changes to the runbook.
         let name: String
-        /// What was started for the same failure before.
+        /// The run that was already started for the same failure.
         let run: RunID?
     }
 
-    /// Those that wait to be acted upon, the oldest first.
+    /// The unhandled firings, oldest first.
     var firings: [Firing] {
         self.fired.compactMap(self.firing)
     }
@@ -370,7 +381,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         self.plan.concern { (self.watches[trigger].parameters[$0] ?? self.parameters[$0])?.text }
     }
 
-    /// The condition that nobody can tell for longest, and why, if people do not know of it.
+    /// The longest-unknown condition that has not been reported, with the reason.
     var silence: (condition: String, since: Instant, reason: String)? {
         guard let (index, since) = self.silences.first, case .unknown(let reason) = self.findings[index] else {
             return nil
@@ -378,12 +389,14 @@ package struct WatchedRunbook: Hashable, Sendable {
         return (self.watches[index].trigger.condition.text, since, reason)
     }
 
-    /// The conditions that still hold, whether they were acted upon or not.
+    /// The conditions that are still true, whether handled or not.
     var holding: [Firing] {
         self.watches.indices.compactMap(self.firing)
     }
 
-    /// In words what is over, if it is known that no condition holds of the subject; nothing while one does or it cannot be told.
+    /// Describes the resolution if every condition is known to be false for the subject.
+    ///
+    /// Returns `nil` while one is true or unknown.
     func end(of subject: String?) -> String? {
         let isOver = self.findings.indices.allSatisfy { place in
             switch self.findings[place] {
@@ -400,7 +413,7 @@ package struct WatchedRunbook: Hashable, Sendable {
             + "true\(subject == nil ? "" : " for these parameters")"
     }
 
-    /// What ``idleDecision(at:)`` will be.
+    /// The kind that ``idleDecision(at:)`` would return.
     var idleKind: Decision.Kind {
         guard self.patient.isEmpty else {
             return .holding
@@ -416,7 +429,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         return kind
     }
 
-    /// What there is to say while nothing has fired.
+    /// Returns the decision to report while nothing has fired.
     func idleDecision(at moment: Instant) -> Decision {
         for (watch, finding) in zip(self.watches, self.findings) {
             if case .holding(let since, let until) = finding {
@@ -461,7 +474,7 @@ package struct WatchedRunbook: Hashable, Sendable {
         return self.decision(.quiet, at: moment, (conditions + alerts).joined(separator: ", "))
     }
 
-    /// Why a condition that holds starts nothing; `nil` if it does not hold.
+    /// Returns the reason that a true condition starts no run, or `nil` if it is not true.
     private func idleWords(of index: Int) -> String? {
         guard let since = self.watches[index].holdsSince else {
             return nil
@@ -478,7 +491,9 @@ package struct WatchedRunbook: Hashable, Sendable {
     }
 }
 
-/// A plan behind one reference: each look is held against every runbook, and a plan has more parts to count than the rest of a runbook.
+/// A boxed plan.
+///
+/// Every probe result is applied to every runbook, and copying an unboxed plan would dominate the reference counting.
 private final class PinnedPlan: Hashable, Sendable {
     let plan: Plan
 
@@ -496,7 +511,7 @@ private final class PinnedPlan: Hashable, Sendable {
 }
 
 extension Plan {
-    /// Why a run of it cannot be started by itself, if it cannot.
+    /// Returns the reason that the plan cannot be started automatically, or `nil`.
     package func obstacleToWatching(_ settings: MonitorSettings) -> String? {
         let alerts = self.alerts ?? []
         guard !self.triggers.isEmpty || !alerts.isEmpty else {

@@ -4,23 +4,24 @@
 import RunPlan
 package import RunVocabulary
 
-/// Decides whether enough of the right people agreed to one exact action.
+/// Decides whether enough eligible approvers have approved one exact action.
 ///
 /// ```
 ///              quorum reached
 ///     open ───────────────────▶ granted
-///       │  denied, or silence until the deadline
+///       │  denied, or no quorum by the deadline
 ///       └─────────────────────▶ refused
 /// ```
 ///
-/// One denial closes the gate. A vote counts if the voter may answer, did not ask for the run (unless that is allowed), has
-/// not voted yet, and quotes the digest of what the gate shows. The step machine takes the gate away when the run is cancelled.
+/// One denial closes the gate. A vote counts if the voter is eligible, did not request the run (unless that is
+/// allowed), has not voted yet, and quotes the digest of what the gate shows. The step machine removes the gate when
+/// the run is cancelled.
 package struct ApprovalGate: Hashable, Sendable {
     package enum Answer: Hashable, Sendable {
         case counted(have: Int)
         case granted(by: [PersonName])
         case denied(by: PersonName)
-        /// The deadline had passed when the vote came, and before its timer: the engine slept.
+        /// The vote arrived after the deadline but before the timer fired, because the engine was suspended.
         case tooLate
         case ignored(VoteRefusal)
     }
@@ -65,7 +66,7 @@ package struct ApprovalGate: Hashable, Sendable {
         guard vote.person != self.requester || self.requesterMayApprove else {
             return .ownRequest
         }
-        // Whoever granted may think better of it: a no counts at any time, a second yes does not.
+        // An approver may change their mind: a denial always counts, but a second approval does not.
         return vote.decision == .granted && self.granted.contains(vote.person) ? .duplicate : nil
     }
 
@@ -77,7 +78,7 @@ package struct ApprovalGate: Hashable, Sendable {
     }
 }
 
-/// Why a vote did not count.
+/// The reason that a vote did not count.
 package enum VoteRefusal: String, Hashable, Sendable {
     case otherDigest = "its digest does not match the open approval"
     case notAnApprover = "they are not an eligible approver"

@@ -5,11 +5,14 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What the steps behind a gate would touch, worked out when the gate opens: people agree to those nodes, and to no others.
+/// The nodes that the steps after a gate would affect, computed when the gate opens.
 ///
-/// Behind a gate are the steps of its list that can be come to from it without passing another gate, and those in lists inside them. A step
-/// whose targets rest on something that is only found out there cannot be told; people see its expression instead, and it is bound by
-/// nothing but the inventory. People are shown as well what they do not bind: what a called runbook does, and the lists at the run's end.
+/// An approval covers only those nodes.
+///
+/// The scope contains the steps of the gate's list that are reachable without passing another gate, and the steps
+/// nested in them. If a step's targets depend on a later result, approvers see its expression instead, and only the
+/// inventory bounds it. Approvers also see steps that their approval does not bind: called runbooks, `on_failure` and
+/// `finally`.
 struct ApprovalScope {
     struct Touch: Hashable, Sendable {
         enum Place: Hashable, Sendable {
@@ -28,15 +31,15 @@ struct ApprovalScope {
         let step: StepName
         /// `on_failure` or `finally`, if the step is in one of those lists.
         var ending: RegionRole?
-        /// What is done to them; nothing for a called runbook, which does several things.
+        /// The effect on the nodes, or `nil` for a called runbook, which can have several.
         let effect: EffectClass?
         var place: Place
-        /// Whether people bind it by what they agree to.
+        /// Whether the approval restricts this step to these nodes.
         var isBound = true
-        /// What must hold for it to happen, if that is only found out behind the gate.
+        /// The step's condition, if it can be evaluated only after the gate.
         var condition: String?
 
-        /// Nothing when they cannot be told yet, or when it is about no nodes.
+        /// `nil` if the nodes are determined later, or if the step has no nodes.
         var nodes: [NodeName]? {
             if case .nodes(let nodes) = self.place { nodes } else { nil }
         }
@@ -44,13 +47,15 @@ struct ApprovalScope {
 
     private let plan: Plan
     private let behind: [StateID]
-    /// The lists at the run's end that can be come to from the gate.
+    /// The `on_failure` and `finally` lists that are reachable from the gate.
     private let atTheEnd: [RegionID]
     let canUndo: Bool
     let generatedText: GeneratedText
-    /// What is found out behind the gate: an expression that names it cannot be told at it.
+    /// The steps that run after the gate.
+    ///
+    /// An expression that refers to one cannot be evaluated at the gate.
     private var laterSteps: Set<String> = []
-    /// The same for values that are set there, each with the step that sets it.
+    /// The variables that are set after the gate, each with the step that sets it.
     private var laterNames: [String: String] = [:]
 
     init(of gate: StateID, in plan: Plan) {
@@ -60,7 +65,7 @@ struct ApprovalScope {
         let isInMain = gate.region == Plan.main
         self.atTheEnd = isInMain ? [plan.onFailure, plan.finally].compactMap { $0 } : []
         self.canUndo = isInMain && plan.undoesOnFailure ?? false && plan.states.contains { $0.state.undo != nil }
-        // What is behind another gate has not happened by now either.
+        // Steps behind a later gate have not run yet either.
         for id in Self.states(behind: gate, in: plan, { $0.destinations })
             + self.atTheEnd.flatMap({ self.states(of: $0) })
         {
@@ -68,7 +73,7 @@ struct ApprovalScope {
         }
     }
 
-    /// The states of the gate's list that can be come to once it is open, in the order of the file.
+    /// Returns the states of the gate's list that are reachable after approval, in file order.
     private static func states(behind gate: StateID, in plan: Plan, _ next: (PlanState) -> [Int]) -> [StateID] {
         var behind: Set<Int> = []
         var waiting = if case .state(let index) = plan[gate].routes.succeeded { [index] } else { [Int]() }
@@ -93,9 +98,9 @@ struct ApprovalScope {
         }
     }
 
-    // MARK: What can be told
+    // MARK: Values known at the gate
 
-    /// The expressions whose facts must be fresh for it.
+    /// Returns the expressions that need fresh facts to compute the scope.
     func expressions() -> [Expression] {
         var expressions: [Expression] = []
         self.collect(self.behind, into: &expressions)
@@ -120,9 +125,9 @@ struct ApprovalScope {
         self.plan[region].states.indices.map { StateID(region: region, index: $0) }
     }
 
-    /// Where a step stands, as far as it matters for what can be told of it.
+    /// The context of a step that determines which of its values are known at the gate.
     private struct StepContext {
-        /// The elements of the loops around it that cannot be told, each with its source.
+        /// The unknown variables of enclosing loops, each with its source.
         var unknown: [String: Touch.Place] = [:]
         var isBound = true
         var condition: String?
@@ -153,9 +158,9 @@ struct ApprovalScope {
         return finders.isEmpty ? .expression(expression.text) : .foundBy(steps: finders)
     }
 
-    // MARK: What is touched
+    // MARK: Affected nodes
 
-    /// Every act that can follow, in the order of the file; the lists at the run's end come last.
+    /// Returns every action that can follow, in file order, with `on_failure` and `finally` last.
     func touches(_ context: RunContext) -> [Touch] {
         var touches: [Touch] = []
         self.add(self.behind, context, StepContext(), to: &touches)
@@ -208,7 +213,7 @@ struct ApprovalScope {
         }
     }
 
-    /// What the steps of a loop touch in all its iterations together.
+    /// Adds the nodes that a loop's steps affect across all iterations.
     private func add(_ loop: ForEachAction, _ context: RunContext, _ outside: StepContext, to touches: inout [Touch]) {
         let body = self.states(of: loop.body)
         let elements = self.list(loop.elements, context, outside)
@@ -218,7 +223,7 @@ struct ApprovalScope {
             var later: [Touch] = []
             self.add(body, context, inside, to: &later)
             for touch in later {
-                // A loop over nothing touches nothing as it stands; a step that would find something later must ask again.
+                // An empty loop affects no nodes, so a step that finds some later needs a new approval.
                 touches.merge(elements != nil && touch.canBeBound ? touch.placed(.nodes([])) : touch)
             }
             return
@@ -231,7 +236,7 @@ struct ApprovalScope {
         }
     }
 
-    /// Whether anything that is done there changes the world.
+    /// Whether any step in these regions is mutating.
     private func acts(_ regions: RunbookRegions) -> Bool {
         var waiting = [regions.main] + [regions.onFailure, regions.finally].compactMap { $0 }
         while let region = waiting.popLast() {
@@ -249,7 +254,9 @@ struct ApprovalScope {
         return false
     }
 
-    /// What is not bound must not rest on how the world is now.
+    /// Evaluates a list.
+    ///
+    /// For a step that the approval does not bind, the list must not depend on current facts.
     private func list(_ expression: Expression, _ context: RunContext, _ surroundings: StepContext) -> [CELValue]? {
         guard self.canBeTold(expression, in: surroundings), surroundings.isBound || expression.reads.isEmpty,
             case .list(let list) = context.evaluate(expression)
@@ -273,10 +280,12 @@ struct ApprovalScope {
     }
 }
 
-// MARK: - For people
+// MARK: - Text for approvers
 
 extension ApprovalScope {
-    /// What stands below the question, each act with its nodes; nothing where no act can follow.
+    /// Returns the text below the question, which lists each action with its nodes.
+    ///
+    /// Empty if no action can follow.
     func text(_ touches: [Touch], isWhole: Bool) -> String {
         let told = touches.filter { !$0.isLater }.map(\.line)
         let later = touches.filter(\.isLater).map(\.line)
@@ -304,7 +313,7 @@ extension [String] {
 }
 
 extension [ApprovalScope.Touch] {
-    /// A step that is come to several times touches all of it.
+    /// Adds an entry, merging the nodes of a step that is reached several times.
     fileprivate mutating func merge(_ touch: ApprovalScope.Touch) {
         if let index = self.firstIndex(where: { $0.state == touch.state && $0.isBound == touch.isBound }) {
             self[index] = self[index].joined(with: touch)
@@ -322,7 +331,7 @@ extension ApprovalScope.Touch {
         }
     }
 
-    /// Whether it is about nodes that people can agree to; a call is not, nor what is about no nodes.
+    /// Whether an approval can restrict it to specific nodes, which excludes calls and steps without nodes.
     fileprivate var canBeBound: Bool {
         switch self.place {
         case .nodes, .foundBy, .expression: true
@@ -343,7 +352,7 @@ extension ApprovalScope.Touch {
         return self.placed(.nodes(own + others.filter { !own.contains($0) }))
     }
 
-    /// A line for people.
+    /// One line of the text for approvers.
     fileprivate var line: String {
         let condition = self.condition.map { ", if '\($0)'" } ?? ""
         let verb = self.effect.map { "\($0.words) " } ?? ""
@@ -365,14 +374,14 @@ extension ApprovalScope.Touch {
 }
 
 extension RunContext {
-    /// Takes down what people agreed to, for the steps of this list and those inside them.
+    /// Records the approved nodes for the steps of this list and those nested in them.
     mutating func approve(_ touches: [ApprovalScope.Touch]) {
         for touch in touches where touch.isBound {
             self.scopes[self.scopes.count - 1].approved[touch.state] = touch.nodes
         }
     }
 
-    /// Why a step must not touch these nodes: people agreed to others.
+    /// Returns the reason that a step must not act on these nodes, if they were not approved.
     func refusal(of nodes: [NodeName], at state: StateID) -> String? {
         guard let approved = self.scopes.last(where: { $0.approved[state] != nil })?.approved[state] else {
             return nil
@@ -391,7 +400,9 @@ extension RunContext {
 }
 
 extension PlanAction {
-    /// The lists of steps in it, called runbooks left out: they see nothing of what is around them.
+    /// The nested step lists.
+    ///
+    /// Called runbooks are excluded, because they do not see the enclosing scope.
     fileprivate var regionsInside: [RegionID] {
         switch self {
         case .forEach(let action): [action.body]
@@ -402,7 +413,9 @@ extension PlanAction {
 }
 
 extension PlanState {
-    /// The states that come after it, but for those that a gate opens; one that `when` may skip holds nobody up.
+    /// The successor states, except those that need this gate's approval.
+    ///
+    /// A gate that `when` can skip excludes none.
     fileprivate var nextWithoutApproval: [Int] {
         guard case .approve = self.action, self.when == nil else {
             return self.destinations
@@ -414,7 +427,7 @@ extension PlanState {
 }
 
 extension EffectClass {
-    /// `moves data`.
+    /// The name with spaces, such as `moves data`.
     fileprivate var words: String {
         let bytes = self.rawValue.utf8.map { $0 == UInt8(ascii: "_") ? UInt8(ascii: " ") : $0 }
         return String(decoding: bytes, as: UTF8.self)

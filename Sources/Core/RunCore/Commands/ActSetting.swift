@@ -5,14 +5,16 @@ package import RunPlan
 import RunVocabulary
 
 extension Action {
-    /// Around a command: who runs it, where, and with what.
+    /// The execution context of a command: its user, directory, environment and input.
     package struct Setting: Hashable, Sendable {
-        /// The login's user without it.
+        /// The user to switch to, or `nil` for the login user.
         package var become: Become?
-        /// Beside what a script has of its own.
+        /// Variables in addition to a script's own.
         package var environment: [Variable]
         package var directory: String?
-        /// What it reads, under a name that says nothing.
+        /// The standard input.
+        ///
+        /// The variable's name is unused.
         package var input: Variable?
 
         package init(
@@ -28,7 +30,7 @@ extension Action {
         }
     }
 
-    /// The node as this act sees it: with the user that it becomes, or none.
+    /// Returns the target node with this action's `become` applied.
     package func node(in inventory: Inventory) -> Node? {
         guard var node = self.target.flatMap({ inventory[$0] }) else {
             return nil
@@ -39,7 +41,7 @@ extension Action {
 }
 
 extension ActionRendering {
-    /// What cannot be told, or the setting.
+    /// The setting, or the reason that it is unknown.
     enum SettingResult {
         case setting(Action.Setting)
         case refused(String)
@@ -79,7 +81,9 @@ extension ActionRendering {
         return .setting(setting)
     }
 
-    /// A node's default is for commands and scripts: how a service is commanded is the configuration's whole business.
+    /// Returns the user to switch to.
+    ///
+    /// A node's default applies only to commands and scripts, because the configuration fully defines service commands.
     static func become(_ action: RunAction, on target: NodeName?, _ context: RunContext) -> Become? {
         switch (action.become, action.command) {
         case (.user(let become), _): become

@@ -4,9 +4,9 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What an act does to the process that makes its node a member or a broker, for the worlds that are pretended.
+/// Determines how an action affects the service that makes its node a member or broker, for simulated clusters.
 extension Action {
-    /// The services of which it is a command, as the inventory spells them, and which.
+    /// Returns the inventory's services that this command controls, each with its verb.
     package func services(in inventory: Inventory) -> [(name: String, verb: ServiceVerb)] {
         guard case .arguments(let words) = self.command, let node = self.target.flatMap({ inventory[$0] }) else {
             return []
@@ -18,9 +18,11 @@ extension Action {
         }
     }
 
-    /// Whether it starts or stops another service than the node's own: `zookeeper` on a member, `kafka` on a broker.
+    /// Whether the action starts or stops a service other than the node's own (`zookeeper` on a member, `kafka` on a
+    /// broker).
     ///
-    /// Where the node's own has another name, nobody can tell, and every service counts as that; so does one with a like name.
+    /// A service with a similar name counts as the node's own. If the node's service has another name, it cannot be
+    /// identified, and every service counts.
     package func isBesideTheNode(in inventory: Inventory) -> Bool {
         guard [.starts, .stops, .restarts].contains(self.effectClass), let node = self.target.flatMap({ inventory[$0] })
         else {

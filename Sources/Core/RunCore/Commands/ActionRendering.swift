@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Turns what a runbook says into the command for one target.
+/// Renders a runbook's action as the command for one target.
 package enum ActionRendering {
     case command(Action.Command, summary: String)
     case refused(String)
@@ -78,7 +78,9 @@ package enum ActionRendering {
 }
 
 extension RunContext {
-    /// A value that is sent, with the secrets in it left out; nothing when it cannot be told.
+    /// Evaluates a value to send, with secrets kept as references.
+    ///
+    /// Returns `nil` if the value is unknown.
     func variable(_ name: String, _ template: Template, with extra: NamedValues = [:]) -> Action.Variable? {
         var pieces: [Action.Variable.Piece] = []
         var shown = ""
@@ -106,9 +108,9 @@ extension RunContext {
         return Action.Variable(name: name, value: shown, pieces: hasSecret ? pieces : [])
     }
 
-    /// The run's own secret parameter that an expression names, if that is what it does and all that it does.
+    /// Returns the name of the run's secret parameter if the expression is just a reference to it.
     func secret(_ expression: CELExpression) -> String? {
-        // Nearly no parameter is secret, and that is sooner told than what an expression does.
+        // Check the parameter first, because few are secret and that is cheaper than analyzing the expression.
         guard let path = expression.referencedPaths.first?.path, path.count == 2, path[0] == "parameters",
             let secret = self.secret(ofParameter: path[1]), expression.secretParameter != nil
         else {
@@ -138,7 +140,7 @@ extension CELExpression {
 }
 
 extension Action {
-    /// Whether an exit status, or the status of an answer, means that it was done.
+    /// Whether an exit status or HTTP status means success.
     package func isDone(with status: Int) -> Bool {
         switch self.command {
         case .arguments, .script: status == 0
@@ -146,12 +148,12 @@ extension Action {
         }
     }
 
-    /// A status that means that it was done.
+    /// A status that means success.
     package var doneStatus: Int {
         if case .request(let request) = self.command { request.expected.first?.lowerBound ?? 200 } else { 0 }
     }
 
-    /// What a status says that does not mean done.
+    /// Describes a status that means failure.
     package func words(for status: Int, _ report: CommandReport) -> String {
         switch self.command {
         case .arguments, .script: "exit status \(status)\(report.lastWords)"
@@ -159,7 +161,7 @@ extension Action {
         }
     }
 
-    /// Whether the status is a gateway's, which does not know what became of the request behind it.
+    /// Whether the status comes from a gateway, which does not know whether the request took effect.
     func isLeftInDoubt(by status: Int) -> Bool {
         guard case .request = self.command, self.effectClass.changesTheWorld, self.repeating != .safe else {
             return false
@@ -169,7 +171,7 @@ extension Action {
 }
 
 extension CommandReport {
-    /// The last line of what it complained about, for a reason.
+    /// The last line of the error output, or of the standard output if there is none, for use in a reason.
     var lastWords: String {
         let text = self.standardError.isEmpty ? self.standardOutput : self.standardError
         guard let line = text.split(whereSeparator: \.isNewline).last else {
@@ -180,10 +182,12 @@ extension CommandReport {
 }
 
 extension EffectID {
-    /// Longest name that a receipt may have on a host.
+    /// The maximum length of a receipt name on a host.
     private static let readableLimit = 96
 
-    /// The name of one sending, fit to be the name of a folder: readable, and told apart by a digest of the exact parts.
+    /// Creates the id of one attempt.
+    ///
+    /// It is readable, valid as a directory name, and made unique by a digest of its parts.
     init(run: RunID, step: StepKey, target: NodeName?, attempt: Int) {
         let number = String(attempt)
         var digest = FNVHash()
@@ -210,7 +214,7 @@ extension EffectID {
     }
 }
 
-/// FNV-1a: mixes well enough to spread and to tell names apart, and is the same for ever.
+/// An FNV-1a hash, which is good enough for jitter and for distinguishing names, and never changes between versions.
 struct FNVHash {
     private(set) var hash: UInt64 = 0xcbf2_9ce4_8422_2325
 
@@ -227,7 +231,7 @@ struct FNVHash {
     }
 }
 
-/// A fraction that looks random and is the same in every replay.
+/// Deterministic jitter, which is the same in every replay.
 enum Jitter {
     /// Between half of `span` and all of it, decided by `key`.
     static func shorten(_ span: Milliseconds, by key: String) -> Milliseconds {

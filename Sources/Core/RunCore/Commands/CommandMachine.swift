@@ -13,15 +13,15 @@ import RunVocabulary
 ///                    └──────────────────────────────────────▶ completion
 /// ```
 ///
-/// Failures are counted over the whole step. Once halted, no further target is touched, nor one of the batch that still waits for its turn;
-/// the lanes under way are carried to their end.
+/// Failures are counted over the whole step. Once the step is halted, no further target is started, including queued
+/// targets of the current batch. Commands in flight run to their end.
 struct CommandMachine: Hashable, Sendable {
     private var lanes: [TargetCommandMachine]
-    /// The lanes of the batch under way.
+    /// The lanes of the current batch.
     private var active: Range<Int> = 0..<0
     private var batchesBegun = 0
     private var restUntil: Instant?
-    /// The lane that halted the step: what is refused or in doubt, else the last that failed.
+    /// The lane that halted the step: one that is refused or in doubt, or else the last that failed.
     private var halting: Int?
     private var isStopping = false
 
@@ -55,7 +55,7 @@ struct CommandMachine: Hashable, Sendable {
         if hasEnded {
             self.judgeHalt(step, &context)
         }
-        // Who waits for a turn hears of it after the others: one of them may just have halted the step.
+        // Queued lanes get the event last, because another lane may just have halted the step.
         for index in self.active where self.lanes[index].isQueued {
             self.lanes[index].handle(event, step, &context)
             self.judgeHalt(after: index, step, &context)
@@ -71,7 +71,7 @@ struct CommandMachine: Hashable, Sendable {
         return self.goOn(step, &context)
     }
 
-    /// Says that the command is being stopped, before ``resume(_:_:)`` acts upon it.
+    /// Marks the command as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping() {
         self.isStopping = true
         self.restUntil = nil
@@ -80,7 +80,7 @@ struct CommandMachine: Hashable, Sendable {
         }
     }
 
-    /// Begins no further target, and stops the commands under way.
+    /// Starts no further target, and stops the running commands.
     mutating func stop(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
         self.isStopping = true
         self.restUntil = nil
@@ -148,7 +148,7 @@ struct CommandMachine: Hashable, Sendable {
         guard !self.isStopping else {
             return
         }
-        // By number: this is looked at after every event, and there may be a thousand lanes to copy.
+        // Iterate by index: this runs after every event, and there may be a thousand lanes to copy.
         var (count, last): (Int, Int?) = (0, nil)
         var (refused, doubtful): (Int?, Int?) = (nil, nil)
         for index in self.lanes.indices where self.lanes[index].isFailure {
@@ -163,7 +163,8 @@ struct CommandMachine: Hashable, Sendable {
         guard let last else {
             return
         }
-        // What is refused or in doubt halts whatever may fail: the next target would not be safer.
+        // A refused or in-doubt target halts the step regardless of `max_failures`, because the next target would be no
+        // safer.
         let decisive = refused ?? doubtful
         guard decisive != nil || count > step.planned.batch.maxFailures.resolved(of: self.lanes.count) else {
             return
@@ -182,7 +183,7 @@ struct CommandMachine: Hashable, Sendable {
         }
     }
 
-    /// What is over stays as it is, and so do the words for it.
+    /// The reason for the halt, which no longer changes because that lane has ended.
     private var haltReason: String? {
         self.halting.map { self.lanes[$0].explanation }
     }
@@ -197,10 +198,11 @@ struct CommandMachine: Hashable, Sendable {
         return completion
     }
 
-    /// How many targets a reason names.
+    /// The maximum number of targets to name in a reason.
     private static let namedTargets = 3
 
-    /// Why it did not succeed: what halted it, with the other targets that failed or are in doubt.
+    /// The reason that the step did not succeed: the cause of the halt, and the other targets that failed or are in
+    /// doubt.
     private var explanation: String? {
         guard self.lanes.count > 1 else {
             return self.halting != nil || self.lanes.first?.outcome == .inDoubt ? self.lanes.first?.explanation : nil
@@ -213,7 +215,7 @@ struct CommandMachine: Hashable, Sendable {
         guard bad.count > 1 else {
             return bad.first.map { self.lanes[$0].explanation } ?? self.haltReason
         }
-        // What halts whatever may fail comes first.
+        // List first the outcomes that halt regardless of `max_failures`.
         let refused = bad.filter { self.lanes[$0].outcome == .refused }
         let doubtful = bad.filter { self.lanes[$0].outcome == .inDoubt }
         let failed = bad.filter { self.lanes[$0].outcome != .refused && self.lanes[$0].outcome != .inDoubt }
@@ -233,7 +235,7 @@ struct CommandMachine: Hashable, Sendable {
             case .succeeded, .timedOut, nil: break
             }
         }
-        // However many targets may fail: what is in doubt is neither failed nor done.
+        // `max_failures` does not apply, because a target in doubt has neither failed nor succeeded.
         if isInDoubt {
             return .inDoubt
         }
@@ -247,7 +249,7 @@ struct CommandMachine: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension CommandMachine {
     func mix(
@@ -270,7 +272,7 @@ extension CommandMachine {
         fingerprint.mix(self.isStopping)
     }
 
-    /// For how many seconds each target has been tried that may be tried again; it decides where `retry` has a budget.
+    /// Adds the elapsed seconds of each target that may be retried, which matter if `retry` has a time budget.
     func mixAges(into fingerprint: inout StateFingerprint, at now: Instant) {
         for lane in self.lanes where !lane.isOver {
             fingerprint.mix(UInt64(now.elapsed(since: lane.firstAt ?? now).count / 1_000))

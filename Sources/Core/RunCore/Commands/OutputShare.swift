@@ -1,24 +1,24 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How much of what commands print is kept, in memory and in the journal.
+/// Limits the command output that is kept in memory and in the journal.
 ///
-/// A step over a thousand targets must not hold a thousand times what one command may print. All targets of a step have equal shares of
-/// ``stepLimit``: whoever prints little leaves nothing to the others, so that what is kept of one host never hangs on what another printed.
+/// A step with a thousand targets must not keep a thousand times the limit of one command. All targets get equal shares
+/// of ``stepLimit``. Unused shares are not redistributed, so the output kept for one host never depends on another's.
 extension CommandReport {
-    /// The most that is kept of one stream of one command.
+    /// The maximum size of one stream of one command.
     package static let outputLimit = 64 * 1_024
-    /// The most that is kept of both streams of all commands of a step, for one attempt at each target.
+    /// The maximum total size of both streams of all commands of a step, for one attempt on each target.
     package static let stepLimit = 8 * 1_024 * 1_024
-    /// Stands where something was left out.
+    /// The marker for omitted output.
     package static let gap = "\n[…]\n"
 
-    /// How much is kept of each stream where so many targets share.
+    /// Returns the limit of each stream for this number of targets.
     static func share(of targets: Int) -> Int {
         min(Self.outputLimit, Self.stepLimit / (2 * max(targets, 1)))
     }
 
-    /// The report with no more than `limit` bytes of each stream, beginning and end.
+    /// Returns the report with each stream cut to `limit` bytes, keeping its start and end.
     package func bounded(to limit: Int) -> CommandReport {
         guard self.standardOutput.utf8.count > limit || self.standardError.utf8.count > limit else {
             return self
@@ -47,7 +47,7 @@ extension CommandReport {
         return String(decoding: head, as: UTF8.self) + Self.gap + String(decoding: bytes[start...], as: UTF8.self)
     }
 
-    /// The last place up to `index` at which no character is cut.
+    /// Returns the last character boundary at or before `index`.
     private static func boundary(_ index: Int, in bytes: [UInt8]) -> Int {
         var index = index
         while index > 0, index < bytes.count, Self.isContinuation(bytes[index]) {
@@ -62,7 +62,9 @@ extension CommandReport {
 }
 
 extension RunContext {
-    /// The share of each target of a step; the iterations of the loops around it share with each other, too.
+    /// Returns the limit for each target of a step.
+    ///
+    /// The iterations of enclosing loops also share the total.
     func outputShare(of targets: Int) -> Int {
         let sharing = self.scopes.reduce(max(targets, 1)) { $0.multipliedReportingOverflow(by: $1.width).partialValue }
         return CommandReport.share(of: sharing)

@@ -5,9 +5,9 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What expressions see of a target.
+/// Exposes a target's result to expressions.
 extension TargetCommandMachine {
-    /// What expressions see of this target.
+    /// Returns this target's result as expressions see it.
     func result(_ step: StepMachine, _ context: RunContext) -> CELValue {
         guard !step.planned.isRequest else {
             return self.answer
@@ -21,7 +21,7 @@ extension TargetCommandMachine {
         return NodeValue.result(ResultTypes.command, target: self.target, .command(result), in: context)
     }
 
-    /// What expressions see of a request.
+    /// The response to a request as expressions see it.
     private var answer: CELValue {
         let isAnswered: Bool
         var status = CELValue.unknown(CELUnknown("it was not answered"))

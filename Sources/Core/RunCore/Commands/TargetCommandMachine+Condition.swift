@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// `require`: what must hold right before the act, and whose turn it is.
+/// Checks `require` right before the action, and serializes the targets.
 extension TargetCommandMachine {
     mutating func check(_ step: StepMachine, _ context: inout RunContext) {
         guard let requirement = step.planned.state.require else {

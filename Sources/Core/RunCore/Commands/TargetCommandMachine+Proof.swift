@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What shows that an act has happened, or that one in doubt has not.
+/// Runs `verify`, which shows that an action took effect, or that one in doubt did not.
 extension TargetCommandMachine {
     mutating func proveOrFinish(
         _ act: CopyOnWriteBox<Action>,
@@ -73,9 +73,9 @@ extension TargetCommandMachine {
         self.move(to: .betweenProofs(proof, until: context.now + verify.every), step, &context)
     }
 
-    /// The time for the proof is up.
+    /// Handles the timeout of `verify`.
     ///
-    /// An act that is in doubt and whose absence was seen did not happen, unless it may still run: then it may happen any moment.
+    /// An action in doubt whose effect was seen to be absent did not happen, unless it may still run.
     private mutating func giveUp(_ proof: Proof, _ step: StepMachine, _ context: inout RunContext) {
         guard let doubt = proof.doubt else {
             let reason = "done, but not verified: \(proof.last)"

@@ -3,12 +3,12 @@
 
 import RunVocabulary
 
-/// Going on after the engine has ended.
+/// Resumes after an engine restart.
 extension TargetCommandMachine {
-    /// Asks again for what was open.
+    /// Reissues the pending requests.
     ///
-    /// A command that did not begin is as good as never decided: however long the engine was away, its condition is looked at
-    /// again, and it is not sent at all when the step is being stopped.
+    /// A command that had not begun is decided again: its condition is rechecked regardless of the downtime, and it is
+    /// not sent if the step is stopping.
     mutating func resume(_ step: StepMachine, _ context: inout RunContext) {
         switch self.phase {
         case .acting(let act, hasBegun: true):
@@ -36,7 +36,7 @@ extension TargetCommandMachine {
         case .undecided(let act, let doubt):
             context.note(.inDoubt(step.key, self.target, reason: doubt.reason))
             if act.value.repeating != .never {
-                // The host may be there again, and its receipt tells more than any person.
+                // The host may be reachable again, and its receipt is more reliable than an operator's judgement.
                 self.isInquiring = true
                 context.ask(for: .inquire(act.value))
             }

@@ -3,9 +3,9 @@
 
 import RunVocabulary
 
-/// What the verifier reads.
+/// Verifier support.
 extension TargetCommandMachine {
-    /// The act of which it does not know yet whether it happened, and may ask again.
+    /// The action that is in doubt and may be queried again.
     var actInDoubt: EffectID? {
         switch self.phase {
         case .undecided(let act, _): act.value.effect
@@ -14,7 +14,9 @@ extension TargetCommandMachine {
         }
     }
 
-    /// Reasons are left out: they are for readers.
+    /// Adds the state to a fingerprint.
+    ///
+    /// Reasons are omitted, because they affect no decision.
     func mix(
         into fingerprint: inout StateFingerprint,
         _ live: PlanRelevance.Live,
@@ -60,7 +62,7 @@ extension TargetCommandMachine {
         }
     }
 
-    /// When the proof of what was done is given up, while it rests between two looks.
+    /// The time at which `verify` times out, while it waits between two probes.
     var givesUpAt: Instant? {
         if case .betweenProofs(let proof, _) = self.phase { proof.until } else { nil }
     }

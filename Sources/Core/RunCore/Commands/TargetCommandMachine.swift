@@ -5,42 +5,45 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Carries the command to one target: condition, act, proof, retry.
+/// Runs the command on one target, with its precondition, verification and retries.
 ///
 /// ```
 ///     begin ─▶ queued ─▶ checking ─▶ acting ──ended──▶ proving ──▶ over(succeeded)
 ///                           │ refused    │ failed          │ not shown
 ///                           ▼            ▼                 ▼
 ///                         over        resting ─▶ queued    (retry)
-///                                        │ in doubt: proving alone, else over(in_doubt), else asking a person
+///                                        │ in doubt: proving alone, else over(in_doubt), else asking an operator
 /// ```
 ///
-/// A new effect is sent only after the one before is settled: failed, confirmed gone, or decided by a person.
+/// A new attempt is sent only after the previous one is settled: it failed, is confirmed to have stopped, or was
+/// decided by an operator.
 ///
-/// A command with `require` that changes the world waits in the queue while another command of the run is under way: looked for, sent,
-/// proved or in doubt. No look could be sure to show what that one does, and two could pass on the same facts.
+/// A mutating command with `require` stays queued while another command of the run is being checked, is in flight, is
+/// being verified or is in doubt. A probe might not reflect that command yet, so both could pass on the same facts.
 struct TargetCommandMachine: Hashable, Sendable {
     enum Phase: Hashable, Sendable {
         case idle
-        /// Waits until no other command is under way.
+        /// Waits until no other command is in progress.
         case queued
         /// Waits for the facts that `require` reads.
         case checking(RequestID)
         case acting(CopyOnWriteBox<Action>, hasBegun: Bool)
-        /// Waits for the probe of `verify`. *Alone*: the act itself is in doubt.
+        /// Waits for the probe of `verify`.
         indirect case proving(Proof, RequestID)
         indirect case betweenProofs(Proof, until: Instant)
         case resting(until: Instant)
-        /// Nothing but a person can tell what happened.
+        /// Only an operator can determine what happened.
         case undecided(CopyOnWriteBox<Action>, Doubt)
         case over(Outcome, reason: String?)
-        /// Never begun, because the step was halted before.
+        /// Never started, because the step halted first.
         case leftAlone
     }
 
     struct Doubt: Hashable, Sendable {
         let reason: String
-        /// Whether it may be running, or may yet begin: to see no trace of it proves nothing then.
+        /// Whether the command may be running or may still start.
+        ///
+        /// If so, seeing no effect proves nothing.
         let mayStillRun: Bool
 
         func with(_ more: String) -> Doubt {
@@ -51,10 +54,10 @@ struct TargetCommandMachine: Hashable, Sendable {
     struct Proof: Hashable, Sendable {
         let act: CopyOnWriteBox<Action>
         let until: Instant
-        /// Why the act is in doubt, when it is.
+        /// The reason that the action is in doubt, if it is.
         let doubt: Doubt?
         var last = "it was not looked at"
-        /// Whether the last look could tell.
+        /// Whether the last probe gave a definite result.
         var isKnown = false
     }
 
@@ -63,17 +66,19 @@ struct TargetCommandMachine: Hashable, Sendable {
     var attempt = 0
     /// When the first attempt began.
     private(set) var firstAt: Instant?
-    /// Sendings that a crash of the engine kept from leaving; they are no tries of the command.
+    /// The number of attempts that an engine crash kept from being sent.
+    ///
+    /// They do not count as tries.
     private(set) var unsent = 0
-    /// Whether the command under way began in an earlier life of the engine.
+    /// Whether the current command was started before an engine restart.
     var isInquiring = false
     private(set) var report: CopyOnWriteBox<CommandReport>?
     private var lastAct: CopyOnWriteBox<Action>?
     private(set) var isStopping = false
-    /// Whether some sending of it was done, also when nothing showed its effect.
+    /// Whether any attempt completed successfully, even if its effect was not verified.
     private(set) var wasDone = false
 
-    /// How much of each stream is kept.
+    /// The number of bytes kept of each stream.
     private let outputLimit: Int
 
     init(target: NodeName?, outputLimit: Int) {
@@ -105,7 +110,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         if case .over(_, let reason) = self.phase { reason } else { nil }
     }
 
-    /// The reason with the target it is about.
+    /// The reason, prefixed with the target.
     var explanation: String {
         "\(self.target?.text ?? "the engine's machine"): \(self.reason ?? "it did not succeed")"
     }
@@ -151,12 +156,14 @@ struct TargetCommandMachine: Hashable, Sendable {
 
     // MARK: Input
 
-    /// Whether the beginning or end of that effect is certain to be about another lane: each lane is asked this for each of them.
+    /// Whether the effect certainly belongs to another lane.
+    ///
+    /// This is a fast check, because it runs for every lane and every effect.
     func isDeaf(to effect: EffectID) -> Bool {
         guard let attempt = self.lastAct?.value.attempt else {
             return true
         }
-        // Of earlier attempts a late end is still noted.
+        // The late end of an earlier attempt must still be noted.
         return attempt <= 1 && self.lastAct?.value.effect != effect
     }
 
@@ -192,7 +199,7 @@ struct TargetCommandMachine: Hashable, Sendable {
             }
         case .ended(let effect, let report, _):
             switch self.phase {
-            // In doubt, it can still come: the next engine asked the host again.
+            // The end of an action in doubt can still arrive, because a restarted engine queries the host again.
             case .acting(let act, _) where act.value.effect == effect,
                 .undecided(let act, _) where act.value.effect == effect:
                 self.end(act, report, step, &context)
@@ -214,12 +221,12 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    /// Says that the end of an earlier sending came when nobody waited for it any more.
+    /// Notes the late end of an earlier attempt that is no longer awaited.
     private func noteStrayEnd(of effect: EffectID, _ step: StepMachine, _ context: inout RunContext) {
         guard let last = self.lastAct?.value else {
             return
         }
-        // Every lane of a batch hears of every end, so the names of earlier sendings are made only where there were some.
+        // Every lane of a batch sees every end, so compute the ids of earlier attempts only if there were any.
         let attempts = effect == last.effect ? [last.attempt] : Array(1..<max(last.attempt, 1))
         for attempt in attempts
         where effect == EffectID(run: context.binding.run, step: step.key, target: self.target, attempt: attempt) {
@@ -229,14 +236,14 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    /// Leaves the target alone when nothing was sent to it yet.
+    /// Skips the target if nothing was sent to it yet.
     mutating func leaveAlone(_ step: StepMachine, _ context: inout RunContext) {
         if self.isUntouched {
             self.move(to: .leftAlone, step, &context)
         }
     }
 
-    /// Says that the lane is being stopped, before ``resume(_:_:)`` acts upon it.
+    /// Marks the lane as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping() {
         self.isStopping = true
     }
@@ -260,7 +267,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    // MARK: Act
+    // MARK: Action
 
     mutating func act(_ step: StepMachine, _ context: inout RunContext) {
         guard let action = step.planned.acting else {
@@ -329,10 +336,10 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    /// The engine ended between *began* and the first byte, and the host makes sure that this sending never happens.
+    /// Restarts an attempt that an engine crash cut off between its *began* record and its first byte.
     ///
-    /// Nothing was tried, so it is no failure: condition and all are gone through again, for a new effect. There is one of these for a
-    /// crash at most.
+    /// The host guarantees that the old attempt never runs. It does not count as a failure, and the condition is
+    /// checked again for a new effect. This happens at most once per crash.
     private mutating func sendAnew(_ reason: String, _ step: StepMachine, _ context: inout RunContext) {
         self.unsent += 1
         let why = "the engine ended before it was sent: \(reason)"
@@ -355,7 +362,7 @@ struct TargetCommandMachine: Hashable, Sendable {
         }
     }
 
-    /// Leaves the decision to a person, unless the runbook has a route for it.
+    /// Leaves the decision to an operator, unless the runbook has a route for it.
     mutating func undecided(
         _ act: CopyOnWriteBox<Action>,
         _ doubt: Doubt,

@@ -5,12 +5,14 @@ import CELExpressions
 package import RunPlan
 import RunVocabulary
 
-/// Which nodes a step is about, or why it must not be about any.
+/// The target nodes of a step, or the reason that they are refused.
 enum Targeting {
     case nodes([NodeName])
     case refused(String)
 
-    /// An empty list is refused, and so is any number that `expect_targets` does not allow.
+    /// Resolves a step's targets.
+    ///
+    /// An empty list is refused, as is a count that `expect_targets` does not allow.
     static func resolve(_ targets: Targets?, _ context: RunContext) -> Targeting {
         guard let targets else {
             return .nodes([])
@@ -54,7 +56,7 @@ extension ClosedRange<Int> {
 }
 
 extension ProbeRequest {
-    /// Nothing when a value in it cannot be told: a probe of the wrong thing is worse than none.
+    /// Fails if any value in the probe is unknown, because probing the wrong thing is worse than not probing.
     init?(
         _ specification: ProbeSpecification,
         targets: [NodeName],
@@ -89,7 +91,9 @@ extension ProbeSpecification {
         }
     }
 
-    /// One record for each target, in the order of the targets; a target without a report is unknown throughout.
+    /// Returns one record per target, in target order.
+    ///
+    /// All fields of a target without a report are unknown.
     func results(from reports: [ProbeReport], for targets: [NodeName], _ context: RunContext) -> [CELValue] {
         let type = self.descriptor.resultType
         guard !targets.isEmpty else {
@@ -104,17 +108,17 @@ extension ProbeSpecification {
 }
 
 extension PlanState {
-    /// The expressions that decide something when the step begins, and whose facts must be fresh for it.
+    /// The expressions that are evaluated on entry and need fresh facts.
     var preparedExpressions: [Expression] {
         self.action.preparedExpressions + [self.timeout, self.pause].compactMap { $0 }
     }
 }
 
 extension PlanAction {
-    /// The expressions that decide something when the step begins, and whose facts must be fresh for it.
+    /// The expressions that are evaluated on entry and need fresh facts.
     ///
-    /// Messages are not among them: they tell what is known and must never hold up a run. `require` and `until` are not either:
-    /// they are looked at again and again later.
+    /// Messages are excluded, because they only report what is known and must never delay a run. `require` and `until`
+    /// are excluded because they are evaluated repeatedly later.
     package var preparedExpressions: [Expression] {
         switch self {
         case .probe(let action): action.targets.map { [$0.nodes] } ?? []
@@ -131,7 +135,7 @@ extension PlanAction {
 }
 
 extension WaitAction {
-    /// A single look may take as long as the pause between two, within reason: a hung target must not hold up the others.
+    /// The timeout of one probe: the polling interval, within limits, so that a hung target does not delay the others.
     ///
     /// A command gets longer, because Kafka's tools need several seconds to start a JVM and log in.
     var probeTimeout: Milliseconds {

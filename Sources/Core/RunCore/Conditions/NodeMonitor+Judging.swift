@@ -5,12 +5,12 @@ import CELExpressions
 package import RunPlan
 import RunVocabulary
 
-/// What a monitor asks, and what its answer says of the node.
+/// Builds a monitor's probe and interprets its result.
 extension NodeMonitor {
-    /// As much as an expression may cost that is evaluated with every look.
+    /// The cost limit for an expression that is evaluated on every probe result.
     private static let costLimit = 100_000
 
-    /// What is asked about this node; nothing when a text of it cannot be told from what the inventory has.
+    /// Returns the probe for this node, or `nil` if one of its templates cannot be evaluated from the inventory.
     package func question(about node: Node) -> ProbeRequest.Question? {
         self.probe.question { Self.text(of: $0, about: node, isAddress: $1) }
     }
@@ -43,12 +43,12 @@ extension NodeMonitor {
         }
     }
 
-    // MARK: What an answer says
+    // MARK: Interpreting a result
 
-    /// The facts with what follows from them: `serving` and `health`, and `problem` where the node is not up.
+    /// Returns the facts with the derived `serving` and `health`, and with `problem` if the node is not up.
     ///
-    /// A connection that the node itself refused says that it is down. One that somebody else refused, such as a Prometheus server, says
-    /// nothing of the node.
+    /// A connection refused by the node itself means that it is down. A refusal by a third party, such as a Prometheus
+    /// server, says nothing about the node.
     package func judged(
         _ facts: [String: Fact],
         about node: Node,
@@ -90,7 +90,7 @@ extension NodeMonitor {
             facts["serving"] = .bool(false)
             let first = healthy.cel.falseClauses(CELActivation(variables), hostFunctions: HostFunctions.table, limit: 1)
                 .first
-            // Of alternatives, one false clause would not explain the result.
+            // If the condition has alternatives, one false clause does not explain the result.
             let clause = healthy.text.contains("||") ? nil : first?.text
             facts["problem"] = .string("'\(clause ?? healthy.text)' does not hold\(self.evidence(in: facts))")
         case let value where facts["problem"].isNone:
@@ -100,10 +100,10 @@ extension NodeMonitor {
         }
     }
 
-    /// Most characters of a value that a reason shows.
+    /// The maximum number of characters of a value in a reason.
     private static let valueLength = 80
 
-    /// The values that the condition reads, as far as they fit into a line: ` (status is 503)`.
+    /// Formats the values that the condition reads, as many as fit on a line, as in ` (status is 503)`.
     private func evidence(in facts: [String: Fact]) -> String {
         var names: [String] = []
         for reference in self.healthy?.cel.referencedPaths ?? [] where reference.root == "result" {
@@ -121,12 +121,13 @@ extension NodeMonitor {
         return values.isEmpty ? "" : " (\(values.joined(separator: ", ")))"
     }
 
-    // MARK: Several
+    // MARK: Several monitors
 
-    /// What several monitors found out about one node, as one.
+    /// Merges the facts of several monitors for one node.
     ///
-    /// One that says *down* is enough. To be up, none may be silent but the optional ones, and one must say so. `problem` names those that
-    /// did not say *up*; of other facts the first monitor that has one is believed.
+    /// The node is down if any monitor reports it down. It is up if one reports it up and no required monitor is
+    /// unknown. `problem` names the monitors that did not report it up. Other facts come from the first monitor that
+    /// has them.
     package static func merged(_ words: [(monitor: NodeMonitor, facts: [String: Fact])]) -> [String: Fact] {
         guard words.count != 1 else {
             return words[0].facts
@@ -159,7 +160,7 @@ extension NodeMonitor {
 }
 
 extension ProbeRequest.Question {
-    /// Whether whoever is asked is the node, and not somebody who knows about it.
+    /// Whether the probe contacts the node itself and not a third party.
     package func asks(_ node: Node) -> Bool {
         switch self {
         case .tcp, .zookeeper, .kafka, .ssh: true

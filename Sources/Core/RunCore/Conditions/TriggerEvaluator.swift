@@ -4,28 +4,32 @@
 package import RunPlan
 package import RunVocabulary
 
-/// Says when the condition of a trigger has held long enough to start its runbook.
+/// Determines when a trigger's condition has held long enough to start its runbook.
 ///
 /// ```
 ///     quiet ──holds──▶ holding ──for──▶ fired ──▶ spent
 ///       ▲                 │ does not hold,         │ does not hold,
-///       └─────────────────┴ or cannot be told ─────┘ or cannot be told
+///       └─────────────────┴ or is unknown ─────────┘ or is unknown
 /// ```
 ///
-/// Unknown neither starts the clock nor lets it run on: `for: 30s` means that the condition was *known* to hold for thirty seconds,
-/// and a moment in which nobody could tell breaks that. What was last seen longer than `staleAfter` ago is unknown. A trigger fires
-/// once for each time that its condition comes to hold; cool-down and limits belong to whoever starts runs. When the parameters that it gives
-/// change, it holds of something else, such as another node, and its time begins anew.
+/// An unknown result neither starts nor continues the timer: `for: 30s` means that the condition was *known* to hold
+/// for thirty seconds. Observations older than `staleAfter` are unknown.
 ///
-/// The watch reads no clock. Feed it what the monitors see, and `clockReached` after that and no later than ``wakeAt``.
+/// A trigger fires once each time its condition starts to hold. Cooldowns and limits are the caller's responsibility.
+/// If the parameters that the trigger supplies change, for example to another node, the timer restarts.
+///
+/// The evaluator reads no clock. Send it the monitors' observations, followed by `clockReached` no later than
+/// ``wakeAt``.
 package struct TriggerEvaluator: Hashable, Sendable {
     package enum Finding: Hashable, Sendable {
         case quiet
         case unknown(reason: String)
         case holding(since: Instant, until: Instant)
-        /// The moment has come; said once.
+        /// The condition has reached its hold time.
+        ///
+        /// This is reported once.
         case fired(since: Instant)
-        /// It still holds and has fired already.
+        /// The condition is still true and has already fired.
         case spent(since: Instant)
     }
 
@@ -35,7 +39,7 @@ package struct TriggerEvaluator: Hashable, Sendable {
         var hasFired = false
     }
 
-    /// What an earlier watch saw last, and until when it counts.
+    /// The state that a previous daemon last saw, and its expiry.
     private struct Inheritance: Hashable, Sendable {
         let span: Span
         let until: Instant
@@ -48,10 +52,10 @@ package struct TriggerEvaluator: Hashable, Sendable {
     private var span: Span?
     private var inheritance: Inheritance?
 
-    /// Watches one trigger of a plan.
+    /// Creates a tracker for one trigger of a plan.
     ///
-    /// The parameters are what conditions may read besides the nodes: the runbook's defaults, for a triggered run. An observation says
-    /// nothing any more after `staleAfter`, which should be several rounds of the monitors.
+    /// The parameters are available to conditions, and are the runbook's defaults for a triggered run. An observation
+    /// expires after `staleAfter`, which should span several probe intervals.
     package init(
         trigger: PlanTrigger,
         of plan: Plan,
@@ -79,29 +83,31 @@ package struct TriggerEvaluator: Hashable, Sendable {
         Set(self.context.plan.selections.flatMap { self.context.nodes(selectedBy: $0.name) }).sorted()
     }
 
-    /// Since when the condition holds, if it does.
+    /// The time since which the condition has been true, if it is true.
     package var holdsSince: Instant? { self.span?.since }
 
-    /// Says which clauses of the condition are false, and with which values.
+    /// Describes which clauses of the condition are false, and with which values.
     package var explanation: String {
         self.context.explanation(ofFalse: self.trigger.condition, with: self.view.lists)
     }
 
-    /// What it gives to a run, while it holds.
+    /// The parameters for a run, while the condition is true.
     package var parameters: [String: Fact] { self.span?.parameters ?? [:] }
 
-    /// What the next watch is to go on with: also what this one has inherited, and had no time to see for itself.
+    /// The state to persist across a restart, including inherited state that has not been confirmed yet.
     package var holding: (since: Instant, parameters: [String: Fact])? {
         let span = self.span ?? self.inheritance.flatMap { $0.until >= self.context.now ? $0.span : nil }
         return span.map { ($0.since, $0.parameters) }
     }
 
-    /// Goes on with what an earlier watch saw, if the condition is found to hold by then: a short restart is no moment in which it did not.
+    /// Inherits a previous daemon's state.
+    ///
+    /// If the condition is found true by `until`, a short restart does not interrupt its hold time.
     package mutating func inherit(since: Instant, parameters: [String: Fact], until: Instant) {
         self.inheritance = Inheritance(span: Span(since: since, parameters: parameters), until: until)
     }
 
-    /// When `clockReached` is due.
+    /// The time at which `clockReached` is due.
     package var wakeAt: Instant? {
         guard let span = self.span, !span.hasFired else {
             return nil
@@ -109,13 +115,13 @@ package struct TriggerEvaluator: Hashable, Sendable {
         return span.since + self.trigger.holdsFor
     }
 
-    /// Takes in what was seen of a node, and what is thought of it by now, which it says nothing of yet.
+    /// Records a node's facts and current health, without evaluating the condition.
     package mutating func see(_ node: NodeName, _ facts: [String: Fact], health: Fact?, at moment: Instant) {
         self.context.now = max(self.context.now, moment)
         self.view.see(node, facts, health: health, at: self.context.now, for: self.staleAfter)
     }
 
-    /// What there is to say of all that was seen.
+    /// Evaluates the condition with all observations so far.
     package mutating func clockReached(at moment: Instant) -> Finding {
         self.context.now = max(self.context.now, moment)
         self.view.forget(olderThan: self.staleAfter, at: self.context.now)
@@ -152,7 +158,7 @@ package struct TriggerEvaluator: Hashable, Sendable {
 }
 
 extension Plan {
-    /// The nodes of all its selections as they are with these parameters, sorted.
+    /// Returns the sorted nodes of all selections for these parameters.
     package func selectedNodes(parameters: [String: Fact], in inventory: Inventory) -> [NodeName] {
         var context = RunContext(
             binding: RunBinding(

@@ -5,44 +5,44 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// The nodes as one condition sees them, kept from one look to the next.
+/// The cached view of the nodes that one condition reads.
 ///
-/// A cluster is looked at node by node, a hundred times a second where there are a thousand, and most looks say what the last one said. So the
-/// nodes lie in arrays, each look is held against the fields alone that the condition names, and the condition is worked out again when
-/// something changed that it can see.
+/// A large cluster delivers a hundred probe results per second, and most repeat the previous one. Nodes are therefore
+/// kept in arrays, each result is compared only on the fields that the condition names, and the condition is
+/// reevaluated only when one of those changes.
 struct TriggerView: Hashable, Sendable {
     /// A node that the condition reads.
     private struct Sight: Hashable, Sendable {
         let node: Node
-        /// When it was last looked at; nothing before the first time.
+        /// The time of the last probe, or `nil` before the first.
         var at: Instant?
-        /// The facts that ``TriggerView/observed`` names, in its order.
+        /// The facts named in ``TriggerView/observed``, in the same order.
         var told: [Fact?]
         var problem: Fact?
-        /// The node as the expression has it.
+        /// The node's value for the expression.
         var value: CELValue
     }
 
     /// The fields of nodes that the condition names.
     private let fields: [String]
-    /// Those of them that looks find out.
+    /// The subset of `fields` that probes supply.
     private let observed: [String]
-    /// Whether each look is news: the condition asks when it was, or goes by time.
+    /// Whether every result forces a reevaluation, because the condition reads the observation time or the clock.
     private let isNeverSettled: Bool
     private let places: [NodeName: Int]
     private let selections: [String: [Int]]
     private var sights: [Sight]
-    /// What the condition said of what is seen now.
+    /// The condition's cached result for the current facts.
     private var verdict: Verdict?
-    /// What the trigger gives to a run, as long as that verdict is that it holds.
+    /// The parameters for a run, valid while the condition is true.
     private(set) var parameters: [String: Fact] = [:]
-    /// Before then nothing that was seen is too old.
+    /// The earliest time at which any fact can become stale.
     private var staleAt: Instant?
 
     init(of trigger: PlanTrigger, in context: RunContext) {
         let expressions = trigger.expressions
         let text = expressions.map(\.text).joined(separator: " ")
-        // Whatever field a condition reads stands in its text, or is read by a function that does.
+        // Every field that a condition reads appears in its text, or is read by a function that does.
         var wanted = Set(ResultTypes.node.fields.map(\.name).filter { text.contains($0) })
         wanted.insert("name")
         for (function, fields) in HostFunctions.fieldsRead where text.contains(function) {
@@ -55,7 +55,7 @@ struct TriggerView: Hashable, Sendable {
         var places: [NodeName: Int] = [:]
         var selections: [String: [Int]] = [:]
         var sights: [Sight] = []
-        // A name that is no selection, or that names nodes which are not there, is left to the context.
+        // The context resolves names that are not selections, and selections with missing nodes.
         for name in expressions.flatMap(\.reads) where context.isWhole(selection: name) {
             let nodes = context.nodes(selectedBy: name).compactMap { context.binding.inventory[$0] }
             guard !nodes.isEmpty else {
@@ -73,7 +73,9 @@ struct TriggerView: Hashable, Sendable {
         self.selections = selections
     }
 
-    /// Takes in what was seen of a node, and what is thought of it; of nodes that the condition does not read it need not know.
+    /// Records a node's facts and health.
+    ///
+    /// Nodes that the condition does not read are ignored.
     mutating func see(
         _ node: NodeName,
         _ facts: [String: Fact],
@@ -86,7 +88,7 @@ struct TriggerView: Hashable, Sendable {
         }
         let isNews = self.isNeverSettled || self.isNews(facts, health, at: place)
         self.sights[place].at = moment
-        // What is seen later is stale later, so that the moment can only be too early.
+        // Later observations go stale later, so this time can only be too early.
         self.staleAt = self.staleAt ?? moment + span + Milliseconds(1)
         if isNews {
             self.take(facts, health, at: place)
@@ -105,7 +107,7 @@ struct TriggerView: Hashable, Sendable {
             }
             isMissing = isMissing || fact == nil
         }
-        // What is missing is unknown for the reason that the problem gives.
+        // The problem is the reason for the unknown value of a missing fact.
         return isMissing && facts["problem"] != self.sights[place].problem
     }
 
@@ -123,9 +125,9 @@ struct TriggerView: Hashable, Sendable {
         self.verdict = nil
     }
 
-    /// What was seen longer ago than this is replaced by the knowledge that nothing is known, with the reason.
+    /// Replaces facts older than `span` with unknown values that give the reason.
     ///
-    /// All nodes are gone through only when the oldest look may have become too old.
+    /// It scans the nodes only when the oldest observation may have become stale.
     mutating func forget(olderThan span: Milliseconds, at now: Instant) {
         guard let staleAt = self.staleAt, staleAt <= now else {
             return
@@ -140,7 +142,7 @@ struct TriggerView: Hashable, Sendable {
         self.staleAt = self.sights.lazy.compactMap(\.at).min().map { $0 + span + Milliseconds(1) }
     }
 
-    /// What the condition said, as long as it cannot say anything else.
+    /// The cached result, if it is still valid.
     var settled: Verdict? { self.isNeverSettled ? nil : self.verdict }
 
     /// The selections as the condition sees them now.
@@ -162,7 +164,9 @@ struct TriggerView: Hashable, Sendable {
         return verdict
     }
 
-    /// A run that would not know what it is about does not start.
+    /// Records one parameter for the run.
+    ///
+    /// An unknown value makes the verdict unknown, so that no run starts without its subject.
     private mutating func give(_ name: String, _ value: CELValue, of plan: Plan) -> Verdict {
         if let reason = value.uncertainty {
             return .unknown(reason: "the parameter '\(name)' is unknown: \(reason)")

@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A part of a machine that lies behind one reference.
+/// A copy-on-write box for a large part of a machine.
 ///
-/// A machine is copied more often than it is looked at, so that what is large must be one count there. It is looked at where it lies. It is
-/// changed in place, too, unless somebody else holds it: then it is copied first. Take it out of the machine for that, or the machine is
-/// somebody else.
+/// Machines are copied more often than they are read, so a large part should cost one reference count. The value is
+/// read in place, and is mutated in place unless it is shared. Move the box out of the machine before mutating it, or
+/// the machine's own reference forces a copy.
 struct CopyOnWriteBox<Value> {
     private var one: ContiguousArray<Value>
 

@@ -4,14 +4,17 @@
 import RunPlan
 import RunVocabulary
 
-/// Keeps what we asked and what we did apart: a fact is only as young as the question, and our own commands make it old at once.
+/// Tracks whether facts predate the run's own commands.
+///
+/// A fact is as old as its probe request, and a command of the run invalidates it immediately.
 ///
 /// ```
 ///     question ──────────────── answer          shows nothing of the command
 ///               command asked for … ended
 /// ```
 ///
-/// Time alone does not tell: two events may have the same moment. So changes are counted, and a question remembers the count.
+/// Timestamps are not enough, because two events may have the same time. Changes are therefore counted, and each
+/// request records the count.
 struct FactFreshness: Hashable, Sendable {
     struct Question: Hashable, Sendable {
         let at: Instant
@@ -29,22 +32,22 @@ struct FactFreshness: Hashable, Sendable {
     }
 
     enum Standing: Hashable, Sendable {
-        /// Its command is being decided, was sent, is being proved, or is in doubt.
+        /// The lane's command is being decided, has been sent, is being verified, or is in doubt.
         case underWay
-        /// Waits until it is the only one.
+        /// The lane waits until no other is in progress.
         case queued
     }
 
     private var changes = 0
-    /// What the count was when the last act was asked for.
+    /// The value of `changes` when the last action was requested.
     private var changesAtLastAct = 0
-    /// Questions without an answer.
+    /// The unanswered probe requests.
     private var open = PendingProbes()
     private var underWay = Lanes()
     private var queued = Lanes()
     private var wasFreed = false
 
-    // MARK: Questions
+    // MARK: Probe requests
 
     mutating func change() {
         self.changes += 1
@@ -55,7 +58,7 @@ struct FactFreshness: Hashable, Sendable {
         self.change()
     }
 
-    /// Whether the act that was asked for last rested on less than it could know.
+    /// Whether the cluster changed between this probe request and the last action, so that the action used stale facts.
     func hadChangedAtLastAct(since question: Question) -> Bool {
         question.changes < self.changesAtLastAct
     }
@@ -68,7 +71,7 @@ struct FactFreshness: Hashable, Sendable {
         Question(at: moment, changes: self.changes)
     }
 
-    /// The question that is answered now.
+    /// Removes and returns the request that has just been answered.
     mutating func close(_ request: RequestID, orAt moment: Instant) -> Question {
         self.open.take(request) ?? self.question(at: moment)
     }
@@ -87,7 +90,7 @@ struct FactFreshness: Hashable, Sendable {
         }
     }
 
-    /// The first of those under way by name, so that a reason reads the same in every replay.
+    /// The first lane in progress by name, so that reasons are identical in every replay.
     var actUnderWay: Lane? {
         self.underWay.min()
     }
@@ -111,7 +114,7 @@ struct FactFreshness: Hashable, Sendable {
     }
 }
 
-/// Questions by their numbers, which only grow.
+/// The open requests, sorted by their increasing ids.
 private struct PendingProbes: Hashable, Sendable {
     private struct Entry: Hashable, Sendable {
         let request: RequestID
@@ -137,7 +140,7 @@ private struct PendingProbes: Hashable, Sendable {
         return self.entries.remove(at: place).question
     }
 
-    /// Where it stands, or would stand.
+    /// Returns the request's index, or its insertion point.
     private func place(of request: RequestID) -> Int {
         var (low, high) = (0, self.entries.count)
         while low < high {
@@ -152,7 +155,9 @@ private struct PendingProbes: Hashable, Sendable {
     }
 }
 
-/// A set of lanes, of which there is one at most as a rule: that one is not hashed.
+/// A set of lanes.
+///
+/// It usually has at most one element, which is stored without hashing.
 private struct Lanes: Hashable, Sendable {
     private var first: FactFreshness.Lane?
     private var others: Set<FactFreshness.Lane> = []
@@ -181,7 +186,7 @@ private struct Lanes: Hashable, Sendable {
         }
     }
 
-    /// - Returns: whether it was there.
+    /// Removes a lane, and returns whether it was present.
     mutating func remove(_ lane: FactFreshness.Lane) -> Bool {
         guard self.first == lane else {
             return !self.others.isEmpty && self.others.remove(lane) != nil
@@ -190,7 +195,7 @@ private struct Lanes: Hashable, Sendable {
         return true
     }
 
-    /// Which of them is not hashed makes no difference.
+    /// Compares the sets regardless of which element is stored inline.
     static func == (left: Self, right: Self) -> Bool {
         left.count == right.count && left.all == right.all
     }

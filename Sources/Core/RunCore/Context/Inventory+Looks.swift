@@ -4,17 +4,20 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What a run's look at nodes may take: the probes keep to it, and the longest time of a run counts on it.
+/// The time limits of a run's node probes.
+///
+/// Probes enforce them, and the bound on a run's duration relies on them.
 extension Inventory {
-    /// For a monitor that has no time-out of its own.
+    /// The timeout of a monitor that sets none.
     package static let lookTimeout = Milliseconds.seconds(3)
-    /// How many nodes are asked at once.
+    /// The maximum number of nodes probed concurrently.
     package static let lookWidth = 256
 
-    /// Until the last answer has come or was given up, when all nodes are asked.
+    /// The worst-case time to probe all nodes.
     var longestLook: Milliseconds {
         let timeout = self.nodes.flatMap(\.allMonitors).compactMap(\.timeout).reduce(Self.lookTimeout, max)
-        // A silent node is asked for a bare connection, too; then others are asked about it, in whole seconds and with as long for the way there.
+        // A silent node also gets a plain connection attempt. Vantage nodes then probe it, with a timeout rounded up to
+        // whole seconds and the same time again to reach them.
         let one = self.vantage == nil ? timeout : timeout * 4 + .seconds(1)
         return one * ((self.nodes.count + Self.lookWidth - 1) / Self.lookWidth)
     }

@@ -3,12 +3,14 @@
 
 import CELExpressions
 
-/// A few values by name, which are looked through: that is quicker than hashing a name.
+/// A small map of named values.
+///
+/// It uses linear search, which is faster than hashing at this size.
 struct NamedValues: Hashable, Sendable {
     struct Entry: Hashable, Sendable {
         let name: String
         let value: CELValue
-        /// Whether nodes are in it, whose facts go on changing.
+        /// Whether the value contains nodes, whose facts keep changing.
         let holdsNodes: Bool
 
         init(_ name: String, _ value: CELValue) {
@@ -18,7 +20,7 @@ struct NamedValues: Hashable, Sendable {
         }
     }
 
-    /// Each name once.
+    /// The entries, with unique names.
     private(set) var entries: [Entry] = []
 
     subscript(name: String) -> CELValue? {
@@ -46,7 +48,7 @@ extension NamedValues: ExpressibleByDictionaryLiteral {
 }
 
 extension String {
-    /// Whether it is the same name: names are ASCII, and two that differ mostly differ in length, which is sooner told.
+    /// Compares two names, checking the length first because different ASCII names usually differ in length.
     func isSame(as name: String) -> Bool {
         self.utf8.count == name.utf8.count && self == name
     }

@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Nodes as expressions see them: what the inventory says of them and what was last observed.
+/// Nodes as expressions see them: their inventory data and their last observed facts.
 enum NodeValue {
     private static let typeName = ResultTypes.node.name
 
@@ -21,14 +21,14 @@ enum NodeValue {
         return .record(CELRecord(self.typeName, identity: nodes[place].name.text, source: fields))
     }
 
-    /// With some of its fields alone, worked out at once, for whoever reads them often.
+    /// Returns a record with only the given fields, computed eagerly for callers that read them often.
     static func value(of node: Node, _ fields: [String], seen: NodeSnapshot?) -> CELValue {
         let source = NodeFields([node], 0, seen)
         let fields = fields.map { CELRecord.Field($0, source.value(of: $0) ?? .null) }
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
     }
 
-    /// The node as the inventory alone has it.
+    /// Returns a node with only its inventory data.
     static func unobserved(_ node: Node) -> CELValue {
         let unknown = CELValue.unknown(CELUnknown("a monitor does not know what others observed"))
         let source = NodeFields([node], 0, nil)
@@ -38,7 +38,9 @@ enum NodeValue {
         return .record(CELRecord(ResultTypes.node.name, identity: node.name.text, fields: fields))
     }
 
-    /// The record of one target's result: what was asked for and not answered is unknown, with the reason.
+    /// Returns the record of one target's result.
+    ///
+    /// A requested field without an answer is unknown, with the reason.
     static func result(
         _ type: CELRecordType,
         target: NodeName?,
@@ -49,7 +51,7 @@ enum NodeValue {
         return self.result(type, of: target, node, said)
     }
 
-    /// The same, where the target's own record is known.
+    /// Returns the record of one target's result, given the target's own record.
     static func result(
         _ type: CELRecordType,
         of who: NodeName?,
@@ -59,14 +61,14 @@ enum NodeValue {
         .record(CELRecord(type.name, source: ResultFields(type, who, target, said)))
     }
 
-    /// The nodes that a value is or holds.
+    /// Returns the nodes that a value is or contains.
     static func names(in value: CELValue) -> [NodeName] {
         var names: [NodeName] = []
         self.eachNode(in: value) { names.append(NodeName($0.identity ?? "")) }
         return names
     }
 
-    /// The node that a value is, or the first that it holds.
+    /// Returns the first node that a value is or contains.
     static func name(in value: CELValue) -> NodeName? {
         if case .record(let record) = value {
             return record.typeName == self.typeName ? record.identity.map { NodeName($0) } : nil
@@ -82,7 +84,7 @@ enum NodeValue {
         }
     }
 
-    /// Calls `body` with the record of each node that a value is or holds.
+    /// Calls `body` with the record of each node that a value is or contains.
     static func eachNode(in value: CELValue, _ body: (CELRecord) -> Void) {
         switch value {
         case .record(let record):
@@ -97,7 +99,7 @@ enum NodeValue {
         }
     }
 
-    /// Where the node of a record stands in the inventory of the run.
+    /// Returns the index of a record's node in the run's inventory.
     static func place(of node: CELRecord, in context: RunContext) -> Int? {
         if let fields = node.source as? NodeFields {
             return fields.place
@@ -105,7 +107,7 @@ enum NodeValue {
         return node.identity.flatMap { context.pinned.place(of: NodeName($0)) }
     }
 
-    /// The same value with today's facts in place of those it was made with.
+    /// Returns the value with its nodes updated to the current facts.
     static func refreshed(_ value: CELValue, in context: RunContext) -> CELValue {
         switch value {
         case .record(let record):
@@ -120,13 +122,13 @@ enum NodeValue {
     }
 }
 
-/// What was seen of a node in one look.
+/// The facts of one node from one probe.
 final class NodeSnapshot: Sendable {
     let facts: [String: Fact]
     let at: Instant
     /// The facts that expressions see, in the order of their names in `ResultTypes`.
     let observed: [Fact?]
-    /// Whether there are no others.
+    /// Whether `observed` covers all the facts.
     let isAllObserved: Bool
 
     static let names = ResultTypes.observedFieldNames
@@ -152,7 +154,7 @@ final class NodeSnapshot: Sendable {
     }
 }
 
-/// One node of an inventory, and what was seen of it.
+/// The fields of one inventory node and its observed facts.
 private final class NodeFields: CELFieldSource {
     private let nodes: [Node]
     let place: Int
@@ -177,7 +179,7 @@ private final class NodeFields: CELFieldSource {
         return self.told(field) ?? self.unseen(field)
     }
 
-    /// What the inventory says.
+    /// Returns a field from the inventory.
     func told(_ field: String) -> CELValue? {
         switch field {
         case "name": .string(self.nodes[self.place].name.text)
@@ -204,7 +206,7 @@ private final class NodeFields: CELFieldSource {
         }
     }
 
-    /// What was not observed, and why.
+    /// Returns the unknown value, with its reason, for a field that was not observed.
     private func unseen(_ field: String) -> CELValue? {
         guard ResultTypes.node.type(of: field) != nil else {
             return nil
@@ -220,7 +222,7 @@ private final class NodeFields: CELFieldSource {
     }
 }
 
-/// What one target answered, or what became of its command.
+/// The fields of one target's probe or command result.
 final class ResultFields: CELFieldSource {
     enum Said {
         case facts([String: Fact])
@@ -262,7 +264,7 @@ final class ResultFields: CELFieldSource {
     }
 }
 
-/// What became of a command on one target, from which the fields of its result are made when they are read.
+/// The result of a command on one target, from which record fields are computed on demand.
 struct CommandResult {
     enum Field: String, CaseIterable {
         case outcome

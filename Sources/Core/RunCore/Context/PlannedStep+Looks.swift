@@ -4,9 +4,9 @@
 import RunPlan
 
 extension PlannedStep {
-    /// How often one visit may have to wait for fresh facts of nodes, besides what its verb asks.
+    /// Returns the maximum number of times that one visit waits for fresh node facts, besides its verb's own probes.
     ///
-    /// Not counted is a look that is made again because a command of another branch or iteration came in between.
+    /// Probes repeated because of a command in another branch or iteration are not counted.
     func mostLooks(onTargets targets: Int, in plan: Plan) -> Int {
         func looks(for expression: Expression?) -> Int {
             expression?.reads.isEmpty ?? true ? 0 : 1
@@ -15,11 +15,13 @@ extension PlannedStep {
         guard case .wait(let action) = self.state.action else {
             return before + looks(for: self.state.require) * targets * (self.state.retry?.attempts ?? 1)
         }
-        // All but the last one lie within its time-out.
+        // All probes but the last fall within its timeout.
         return before + looks(for: action.until)
     }
 
-    /// What decides when the step begins; at a gate it is what the steps behind it would touch.
+    /// Returns the expressions that are evaluated when the step starts.
+    ///
+    /// For a gate, these determine the nodes that later steps affect.
     func preparedExpressions(in plan: @autoclosure () -> Plan) -> [Expression] {
         guard case .approve = self.state.action else {
             return self.readsAtEntry

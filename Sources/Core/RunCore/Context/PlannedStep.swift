@@ -6,21 +6,21 @@ import RunPlan
 import RunVocabulary
 import Synchronization
 
-/// A step of the plan as machines read it: one reference, with what they ask of it at every event worked out once.
+/// A plan step with precomputed properties that the machines need on every event, behind one reference.
 final class PlannedStep: Hashable, Sendable {
     let id: StateID
     let state: PlanState
     let verb: String
-    /// What its first visit is called, where nothing is around it.
+    /// The key of its first visit at the top level.
     let key: StepKey
-    /// How its act is carried out; nothing for a step that does not act.
+    /// The specification of its action, or `nil` for a step without one.
     let acting: ActionSpecification?
     let changesTheWorld: Bool
-    /// What decides when the step begins, as far as it reads facts of nodes.
+    /// The expressions that are evaluated on entry and read node facts.
     let readsAtEntry: [Expression]
-    /// How the targets of its command are shared out.
+    /// The batching of its command's targets.
     let batch: Batch
-    /// Of a `choose`: what is said when a branch is taken, in the order of the branches.
+    /// For a `choose`, the description of each branch, in order.
     let choices: [String]
     private let lazyReach = AtomicLazyReference<Reach>()
 
@@ -48,14 +48,16 @@ final class PlannedStep: Hashable, Sendable {
         }
     }
 
-    /// Of a gate: what is behind it.
+    /// Returns a gate's approval scope.
     ///
-    /// It is worked out when somebody first comes to the gate, since that takes a walk through the plan.
+    /// It is computed on first use, because that requires a traversal of the plan.
     func reach(in plan: Plan) -> ApprovalScope {
         (self.lazyReach.load() ?? self.lazyReach.storeIfNil(Reach(ApprovalScope(of: self.id, in: plan)))).reach
     }
 
-    /// Whether an act that was done, and whose effect did not show, may be sent once more: a service can be told twice to start.
+    /// Whether a completed action whose effect was not verified may be sent again.
+    ///
+    /// Service commands always may.
     var mayBeDoneAgain: Bool {
         if case .run(let action) = self.state.action, case .service = action.command { return true }
         return self.acting?.repeating == .safe
@@ -74,14 +76,14 @@ final class PlannedStep: Hashable, Sendable {
     }
 }
 
-/// What a run is bound to, behind one reference.
+/// A run's immutable binding and derived data, behind one reference.
 final class SharedBinding: Hashable, Sendable {
     let binding: RunBinding
-    /// By region and place in it.
+    /// The steps by region and index.
     private let steps: [[PlannedStep]]
-    /// Of the nodes of the inventory, in its order.
+    /// The node names in inventory order.
     let nodeNames: [NodeName]
-    /// The nodes of the inventory as expressions see them before anybody has looked at them, in its order.
+    /// The values of the nodes before any probe, in inventory order.
     let unseenNodes: [CELValue]
 
     init(_ binding: RunBinding) {
@@ -100,10 +102,10 @@ final class SharedBinding: Hashable, Sendable {
         self.steps[id.region.index][id.index]
     }
 
-    /// So many names are sooner looked through than halved.
+    /// Up to this many nodes, linear search is faster than binary search.
     private static let fewNodes = 16
 
-    /// Where a node stands in the inventory.
+    /// Returns a node's index in the inventory.
     func place(of node: NodeName) -> Int? {
         self.nodeNames.count > Self.fewNodes
             ? self.binding.inventory.position(of: node) : self.nodeNames.firstIndex(of: node)

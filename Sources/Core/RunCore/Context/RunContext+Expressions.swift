@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What names mean in expressions, and what expressions say.
+/// Resolves names and evaluates expressions.
 extension RunContext {
     // MARK: Names
 
@@ -14,7 +14,7 @@ extension RunContext {
             if let entry = self.scopes[index].variables.entry(name) {
                 return entry
             }
-            // A runbook that is called sees nothing of the one that calls it.
+            // A called runbook cannot see its caller's scopes.
             if self.scopes[index].frame != nil {
                 return nil
             }
@@ -55,7 +55,9 @@ extension RunContext {
         }
     }
 
-    /// A list that names nodes which the inventory does not have is unknown: a majority of what is left of it would be none.
+    /// Returns a selection as a list.
+    ///
+    /// It is unknown if the inventory lacks some of its nodes, because a majority of the rest would be wrong.
     private func list(of selection: ResolvedSelection, _ name: String) -> CELValue {
         guard selection.missing.isEmpty else {
             return .unknown(.notInInventory(selection.missing, selection: name))
@@ -89,7 +91,7 @@ extension RunContext {
         }
     }
 
-    /// What an expression reads at a path; nothing where only its evaluation by names can say what comes of it.
+    /// Returns the value at a path, or `nil` if it needs a full evaluation by name.
     private func value(of path: CELPath, with extra: NamedValues) -> CELValue? {
         if let value = extra[path.root] {
             return value.value(behind: path.fields[...])
@@ -121,10 +123,12 @@ extension RunContext {
 
     // MARK: Evaluation
 
-    /// Cost units of one evaluation; far above any sensible condition, far below a noticeable pause.
+    /// The cost limit of one evaluation, far above any reasonable condition and far below a noticeable pause.
     private static let costLimit = 1_000_000
 
-    /// The value of an expression with what is known now; an error becomes unknown, with the error as its reason.
+    /// Evaluates an expression with the current facts.
+    ///
+    /// An error yields unknown, with the error as the reason.
     func evaluate(_ expression: CELExpression, with extra: NamedValues = [:]) -> CELValue {
         do {
             let value = try expression.pathTree.evaluate(
@@ -137,7 +141,7 @@ extension RunContext {
         }
     }
 
-    /// The same with every name looked up as a whole, which finds the words for what is wrong.
+    /// Evaluates an expression by resolving whole names, which is slower but produces error messages.
     private func evaluate(byName expression: CELExpression, with extra: NamedValues) -> CELValue {
         do {
             return try expression.evaluate(
@@ -167,7 +171,9 @@ extension RunContext {
         Verdict(self.evaluate(expression, with: extra), of: expression)
     }
 
-    /// The text of a template; what cannot be told is said in its place, because a message must always go out.
+    /// Renders a template for a message.
+    ///
+    /// Unknown values are described in place, because a message must always be sent.
     func text(of template: Template, with extra: NamedValues = [:]) -> String {
         var text = ""
         text.reserveCapacity(template.text.utf8.count)
@@ -182,7 +188,9 @@ extension RunContext {
         return text
     }
 
-    /// The text of a template that becomes part of a command: what cannot be told is `nil`, because a guess must not run.
+    /// Renders a template for a command.
+    ///
+    /// Returns `nil` if any value is unknown, because a guessed command must not run.
     func exactText(of template: Template, with extra: NamedValues = [:], isAddress: Bool = false) -> String? {
         var text = ""
         for part in template.cel.parts {
@@ -200,7 +208,7 @@ extension RunContext {
     }
 }
 
-/// What a condition says: it holds, it does not, or it cannot be told.
+/// The result of a condition: true, false or unknown.
 enum Verdict: Hashable, Sendable {
     case holds
     case fails

@@ -5,9 +5,9 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What the machines of one run share: what they are bound to, what is known of the world, and the effects they ask for.
+/// The state that the machines of one run share: the binding, the known facts and the requested effects.
 ///
-/// A step machine reads and asks through the context and never reaches into another machine.
+/// A step machine reads and requests only through the context, and never accesses another machine.
 struct RunContext: Hashable, Sendable {
     let pinned: SharedBinding
     /// The moment of the event being handled.
@@ -15,24 +15,29 @@ struct RunContext: Hashable, Sendable {
     var startedAt = Instant(milliseconds: 0)
     /// The scopes of the sequences around the step being handled, outermost first.
     var scopes: [Scope] = []
-    /// The step that last failed, and why; what `run.step` and `run.reason` say.
+    /// The last failed step and its reason, which are `run.step` and `run.reason`.
     var failedStep = ""
     var reason = ""
-    /// The event being handled is a person's cancel, which alone stops a called runbook that undoes.
+    /// Whether the current event is an operator's cancel, which is the only way to stop a called runbook during its
+    /// undo.
     var isCancelling = false
-    /// What happened and can be undone, in the order in which it happened.
+    /// The actions that can be undone, in execution order.
     var undoable: [UndoEntry] = []
-    /// Acts that ended in doubt and were not settled since; what of them is left when the run is over, people must settle.
+    /// The actions that ended in doubt and are unresolved.
+    ///
+    /// An operator must resolve any that remain when the run ends.
     private(set) var leftInDoubt: [RunMachine.Doubt] = []
-    /// What we asked of the world, what it said, and which of our own commands may change it.
+    /// Tracks pending probes and our own commands, to determine which facts are fresh.
     private var touched = FactFreshness()
-    /// By the place of each node in the inventory; empty as long as none was seen.
+    /// The observations by inventory index.
+    ///
+    /// Empty until the first one.
     private var observations: [Observation?] = []
     private var selections: [ResolvedSelection] = []
     private var lastRequest = 0
     private var lastNotice = 0
     private var effects: [RunEffect] = []
-    /// Worked out when the first gate opens: most runs have none.
+    /// Computed when the first gate opens, because most runs have none.
     private var bindingDigest: String?
 
     init(binding: RunBinding, digest: String? = nil) {
@@ -62,7 +67,7 @@ struct RunContext: Hashable, Sendable {
 
     // MARK: Doubt
 
-    /// Keeps in mind how the last act of a step on a target came out.
+    /// Records whether a step's last action on a target ended in doubt.
     mutating func leave(_ step: StepKey, on target: NodeName?, inDoubt reason: String?) {
         if !self.leftInDoubt.isEmpty {
             self.leftInDoubt.removeAll { $0.step == step && $0.target == target }
@@ -72,12 +77,12 @@ struct RunContext: Hashable, Sendable {
         }
     }
 
-    /// A run that came out well has found out what became of it, or made it good.
+    /// Clears the doubts, because a successful run has resolved or compensated for them.
     mutating func forgetDoubts() {
         self.leftInDoubt = []
     }
 
-    // MARK: Asking the world
+    // MARK: Requesting effects
 
     mutating func ask(for effect: RunEffect) {
         switch effect {
@@ -88,7 +93,9 @@ struct RunContext: Hashable, Sendable {
         self.add(effect)
     }
 
-    /// Takes back what the event being handled has brought about, and says whether it had: whoever is asked for something does it.
+    /// Withdraws an effect that the current event requested, so that it is not executed.
+    ///
+    /// Returns whether it was pending.
     @discardableResult
     mutating func withdraw(_ effect: RunEffect) -> Bool {
         self.effects.lastIndex(of: effect).map { self.effects.remove(at: $0) } != nil
@@ -98,7 +105,7 @@ struct RunContext: Hashable, Sendable {
         self.add(.note(note))
     }
 
-    /// Room for as many is made at once, which is what most events come to.
+    /// The initial capacity, which is enough for most events.
     private static let usualEffects = 8
 
     private mutating func add(_ effect: RunEffect) {
@@ -123,8 +130,9 @@ struct RunContext: Hashable, Sendable {
         return NoticeID("\(self.binding.run)-n\(self.lastNotice)")
     }
 
-    /// What a vote for this step must quote: another plan, target, parameter or message gives another digest, and so does another value of
-    /// anything that was worked out before, such as a list of targets.
+    /// Returns the digest that a vote for this step must quote.
+    ///
+    /// It changes with the plan, targets, parameters, message, and any value computed earlier.
     mutating func approvalDigest(
         of step: StepKey,
         message: Template,
@@ -158,9 +166,11 @@ struct RunContext: Hashable, Sendable {
 
     struct Observation: Hashable, Sendable {
         let seen: NodeSnapshot
-        /// When it was asked for: an answer may take long, and tells nothing of what was done while it was under way.
+        /// The time of the request.
+        ///
+        /// A slow answer may not reflect actions that ran while it was in flight.
         let asked: FactFreshness.Question
-        /// The node as expressions see it since.
+        /// The node's value for expressions after this observation.
         let value: CELValue
 
         static func == (left: Self, right: Self) -> Bool {
@@ -173,15 +183,15 @@ struct RunContext: Hashable, Sendable {
         }
     }
 
-    /// Takes facts that are as young as this moment.
+    /// Records facts as observed at the current time.
     mutating func observe(_ reports: [ProbeReport]) {
         self.observe(reports, asked: self.touched.question(at: self.now))
     }
 
-    /// Takes the answer to a question.
+    /// Records the answer to a probe request.
     ///
-    /// - Returns: whether it may decide something: none of our own commands was asked for, began or ended since it was asked. Every
-    ///   further look takes a further command, so looking again comes to an end.
+    /// - Returns: Whether decisions may use it, because none of our commands was requested, began or ended since the
+    ///   request. Each repeated probe needs another command, so the repetition terminates.
     mutating func observe(_ reports: [ProbeReport], answering request: RequestID) -> Bool {
         let asked = self.touched.close(request, orAt: self.now)
         self.observe(reports, asked: asked)
@@ -202,19 +212,19 @@ struct RunContext: Hashable, Sendable {
         }
     }
 
-    /// Makes everything seen so far stale, because we have touched the world.
+    /// Marks all facts as stale, because we have changed the cluster.
     mutating func worldChanged() {
         self.touched.change()
     }
 
-    // MARK: Acts under way
+    // MARK: Actions in progress
 
-    /// Whether no command of another lane is under way: no look can be sure to show what that one does.
+    /// Whether no other lane has a command in progress, whose effect a probe might miss.
     func isAlone(_ lane: FactFreshness.Lane) -> Bool {
         self.touched.isAlone(lane)
     }
 
-    /// One of those that are waited for.
+    /// One of the lanes with an action in progress.
     var actUnderWay: FactFreshness.Lane? {
         self.touched.actUnderWay
     }
@@ -223,7 +233,9 @@ struct RunContext: Hashable, Sendable {
         self.touched.place(lane, standing)
     }
 
-    /// Whether a lane that waits for its turn may have it now; asked once for each time that this comes true.
+    /// Whether a queued lane may now take its turn.
+    ///
+    /// It returns `true` once each time that this becomes true.
     mutating func hasFreeTurn() -> Bool {
         self.touched.hasFreeTurn()
     }
@@ -232,7 +244,7 @@ struct RunContext: Hashable, Sendable {
         self.observations.isEmpty ? nil : self.observations[place]
     }
 
-    /// What was last found out about a node, if that was fresh enough to decide upon when the last act was asked for.
+    /// Returns a node's facts if they were fresh when the last action was requested.
     func factsAtLastAct(of node: NodeName) -> [String: Fact]? {
         guard let place = self.pinned.place(of: node), !self.wasStaleAtLastAct(place) else {
             return nil
@@ -240,12 +252,12 @@ struct RunContext: Hashable, Sendable {
         return self.observation(at: place)?.seen.facts
     }
 
-    /// The node with this place in the inventory, as expressions see it now.
+    /// Returns the current value of the node at this inventory index.
     func value(ofNodeAt place: Int) -> CELValue {
         self.observation(at: place)?.value ?? self.pinned.unseenNodes[place]
     }
 
-    /// The nodes whose facts `expression` reads and that were last seen too long ago to decide upon, sorted.
+    /// Returns the sorted nodes that `expression` reads and whose facts are stale.
     func staleNodes(for expression: Expression) -> [NodeName] {
         self.nodes(for: expression) { self.isStale($0) }
     }
@@ -255,7 +267,7 @@ struct RunContext: Hashable, Sendable {
         self.nodes(for: expression) { self.observation(at: $0)?.seen.facts["serving"] == serving }
     }
 
-    /// The nodes whose facts were too old, or were not known, when the last act was asked for.
+    /// Returns the nodes whose facts were stale or unknown when the last action was requested.
     func nodesStaleAtLastAct(for expression: Expression) -> [NodeName] {
         self.nodes(for: expression) { self.wasStaleAtLastAct($0) }
     }
@@ -279,7 +291,7 @@ struct RunContext: Hashable, Sendable {
         return self.now.elapsed(since: observation.asked.at) > self.fresh
     }
 
-    /// Those of the nodes that `expression` reads, sorted: as they are in the inventory.
+    /// Returns the matching nodes that `expression` reads, in inventory order.
     private func nodes(for expression: Expression, where isMeant: (Int) -> Bool) -> [NodeName] {
         var places: [Int] = []
         for name in expression.reads {
@@ -306,19 +318,21 @@ struct RunContext: Hashable, Sendable {
         return nodes
     }
 
-    /// The nodes of a selection, worked out once per run: the inventory is pinned.
+    /// Returns a selection's nodes.
+    ///
+    /// They are resolved once per run, because the inventory is pinned.
     func nodes(selectedBy name: String) -> [NodeName] {
         self.selection(name)?.nodes ?? []
     }
 
-    /// Whether every node that it names is there.
+    /// Whether all nodes that the selection names are in the inventory.
     func isWhole(selection name: String) -> Bool {
         self.selection(name)?.missing.isEmpty ?? true
     }
 
-    /// The nodes that it names, by itself or by a parameter, and the inventory does not have.
+    /// Returns the nodes that a selection names, directly or through a parameter, and that the inventory lacks.
     ///
-    /// What a parameter without a value would name cannot be told yet.
+    /// Parameters without a value are ignored.
     func unknownNodes(selectedBy name: String) -> [NodeName] {
         guard let selection = self.plan.selections.first(where: { $0.name == name }) else {
             return []
@@ -333,7 +347,7 @@ struct RunContext: Hashable, Sendable {
         (self.frame?.value.selections ?? self.selections).first { $0.name == name }
     }
 
-    /// Works out which nodes each selection means; done once, when the run starts.
+    /// Resolves the selections once, when the run starts.
     mutating func resolveSelections() {
         self.selections = self.resolve(self.plan.selections)
     }
@@ -358,21 +372,23 @@ struct RunContext: Hashable, Sendable {
     }
 }
 
-/// The nodes that a selection means in one run.
+/// The nodes of a selection in one run.
 struct ResolvedSelection: Hashable, Sendable {
     let name: String
-    /// Those of the inventory, by their places in it.
+    /// The inventory indices of the nodes.
     let places: [Int]
-    /// The same by name.
+    /// The names of the nodes.
     let nodes: [NodeName]
-    /// Those that it names, by itself or by a parameter, and the inventory does not have.
+    /// The nodes that it names, directly or through a parameter, and that the inventory lacks.
     let missing: [NodeName]
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension RunContext {
-    /// Mixes what may decide something later: no counters, no absolute times, and no facts that would be looked up anew.
+    /// Adds the state that can affect later decisions to a fingerprint.
+    ///
+    /// Counters, absolute times and facts that would be probed again are omitted.
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ live: PlanRelevance.Live) {
         self.mixUndoable(into: &fingerprint, view)
         if view.readsReason {
@@ -382,7 +398,7 @@ extension RunContext {
         if view.readsElapsed {
             fingerprint.mix(UInt64(bitPattern: self.now.elapsed(since: self.startedAt).count))
         }
-        // What the run knows of nodes is judged by properties, too, where it acts.
+        // Invariants also read the run's node facts when it acts.
         guard live.readsNodes || live.canAct else {
             return
         }
@@ -397,7 +413,7 @@ extension RunContext {
             }
             var part = StateFingerprint()
             part.mix(self.pinned.nodeNames[place].text)
-            // Whole seconds: the milliseconds between two answers must not tell two runs apart.
+            // Round to whole seconds, so that milliseconds between answers do not distinguish states.
             let age = (self.now.elapsed(since: observation.asked.at).count + 500) / 1_000
             part.mix(UInt64(bitPattern: isStale ? -1 : age))
             part.mix(observation.seen, live)

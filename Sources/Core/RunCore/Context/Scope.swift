@@ -5,16 +5,16 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What the steps of one sequence left behind, and the names its surroundings gave it.
+/// The step results of one sequence, and the variables that it inherits.
 struct Scope: Hashable, Sendable {
-    /// One for each step that was left, in no order that matters.
+    /// One record for each completed step, in no particular order.
     private(set) var records: [StepRecord] = []
     var variables: NamedValues = [:]
-    /// The nodes that people agreed to, for each step that a gate of this list has told.
+    /// The approved nodes for each step that a gate of this list covers.
     var approved: [StateID: [NodeName]] = [:]
-    /// How many iterations share what may be kept of their output.
+    /// The number of iterations that share the output limit.
     var width = 1
-    /// Set where a called runbook begins: names are not looked for any further out.
+    /// Set at the root of a called runbook, where name lookup stops.
     var frame: CopyOnWriteBox<Frame>?
 
     init(variables: NamedValues = [:], width: Int = 1, frame: Frame? = nil) {
@@ -24,14 +24,14 @@ struct Scope: Hashable, Sendable {
     }
 
     func record(of step: StepName) -> StepRecord? {
-        // What was left last is asked for most.
+        // The most recent steps are read most often.
         for index in self.records.indices.reversed() where self.records[index].name.text.isSame(as: step.text) {
             return self.records[index]
         }
         return nil
     }
 
-    /// Of a step that is left once more, the record takes the place of the one before.
+    /// Stores a step's record, replacing the one from an earlier visit.
     mutating func keep(_ record: StepRecord, isFirst: Bool) {
         if !isFirst, let index = self.records.firstIndex(where: { $0.name == record.name }) {
             self.records[index] = record
@@ -40,25 +40,25 @@ struct Scope: Hashable, Sendable {
         }
     }
 
-    /// Sees what the steps of another list left behind.
+    /// Adopts the step results of another list.
     mutating func takeOver(_ other: Scope) {
         self.records = other.records
         self.variables = other.variables
     }
 }
 
-/// What a called runbook sees in place of what the run was started with.
+/// The values that a called runbook sees instead of the run's own.
 struct Frame: Hashable, Sendable {
     var parameters: [String: CELValue]
     var settings: [PlanSetting] = []
-    /// Which of the run's own secrets each of its secret parameters is.
+    /// Maps each of its secret parameters to one of the run's secrets.
     var secrets: [String: String] = [:]
     var selections: [ResolvedSelection] = []
     var fresh: Milliseconds
 }
 
 extension RunContext {
-    /// The frame of the runbook that is being walked; nothing for the run's own.
+    /// The frame of the current runbook, or `nil` for the run's own.
     var frame: CopyOnWriteBox<Frame>? {
         for index in self.scopes.indices.reversed() {
             if let frame = self.scopes[index].frame {
@@ -68,12 +68,12 @@ extension RunContext {
         return nil
     }
 
-    /// How old facts may be when something is decided upon them.
+    /// The maximum age of the facts that a decision may use.
     var fresh: Milliseconds {
         self.frame?.value.fresh ?? self.plan.fresh
     }
 
-    /// The parameters of the runbook that is being walked.
+    /// The parameters of the current runbook.
     var parameters: [String: CELValue] {
         if let frame = self.frame {
             return frame.value.parameters
@@ -85,7 +85,6 @@ extension RunContext {
         return values
     }
 
-    /// One of ``parameters``.
     func parameter(_ name: String) -> CELValue? {
         if let frame = self.frame {
             return frame.value.parameters[name]
@@ -98,14 +97,14 @@ extension RunContext {
         return self.binding.parameters[name]?.value
     }
 
-    /// What a step left behind, where the list that is being walked sees it.
+    /// Returns a step's record, if it is visible from the current list.
     func record(of step: String) -> StepRecord? {
         let step = StepName(step)
         for index in self.scopes.indices.reversed() {
             if let record = self.scopes[index].record(of: step) {
                 return record
             }
-            // A runbook that is called sees nothing of the one that calls it.
+            // A called runbook cannot see its caller's scopes.
             if self.scopes[index].frame != nil {
                 return nil
             }
@@ -113,19 +112,19 @@ extension RunContext {
         return nil
     }
 
-    /// The settings of the runbook that is being walked.
+    /// The settings of the current runbook.
     var settings: [PlanSetting] {
         if let frame = self.frame { frame.value.settings } else { self.plan.settings ?? [] }
     }
 
-    /// So many lists of steps stand within one another as a rule.
+    /// The typical nesting depth of step lists.
     private static let usualScopes = 4
 
     mutating func makeRoomForScopes() {
         self.scopes.reserveCapacity(Self.usualScopes)
     }
 
-    /// Lets `body` see `scope` around everything that it does.
+    /// Runs `body` with `scope` pushed.
     mutating func within<Result>(_ scope: Scope, _ body: (inout RunContext) -> Result) -> Result {
         self.scopes.append(scope)
         defer { self.scopes.removeLast() }
@@ -133,7 +132,7 @@ extension RunContext {
     }
 }
 
-/// What expressions see as `steps`: the records of the lists around them, as they are at that moment.
+/// The `steps` value for expressions: a snapshot of the records of the enclosing lists.
 final class StepFields: CELFieldSource {
     private let scopes: [Scope]
     private let pinned: SharedBinding
@@ -153,7 +152,7 @@ final class StepFields: CELFieldSource {
             if let record = scope.record(of: name) {
                 return record.value
             }
-            // A runbook that is called sees nothing of the one that calls it.
+            // A called runbook cannot see its caller's scopes.
             if scope.frame != nil {
                 break
             }
@@ -162,19 +161,19 @@ final class StepFields: CELFieldSource {
     }
 }
 
-/// What expressions can know of a step.
+/// A step's result as expressions see it.
 ///
-/// It never changes, and lies behind one reference: whoever comes later in a list holds those of all steps before.
+/// It is an immutable class, because every later state of a list holds the records of all earlier steps.
 final class StepRecord: Hashable, Sendable {
     let name: StepName
     let outcome: Outcome?
-    /// How a called runbook came out, which says more than the outcome of its step.
+    /// The outcome of a called runbook, which is more specific than that of its step.
     let runOutcome: RunOutcome?
     let results: [CELValue]
     let items: [CELValue]
-    /// In the order of the file.
+    /// The branches in file order.
     let branches: [BranchRecord]
-    /// Whether it has one result and no more, as a request has.
+    /// Whether it has exactly one result, as a request does.
     let isSingle: Bool
 
     init(of name: StepName, _ completion: StepCompletion, isSingle: Bool) {
@@ -187,7 +186,7 @@ final class StepRecord: Hashable, Sendable {
         self.isSingle = isSingle
     }
 
-    /// A step that the run has not come to: it has neither succeeded nor failed.
+    /// Creates the record of a step that was not reached, which has neither succeeded nor failed.
     init(notReached name: String, in plan: Plan) {
         var branches: [BranchRecord] = []
         for region in plan.regions {
@@ -206,7 +205,7 @@ final class StepRecord: Hashable, Sendable {
         self.isSingle = false
     }
 
-    /// What every step has that the run has not come to, whatever it is; nothing for fields that only some steps have.
+    /// Returns a field that all unreached steps share, or `nil` for a field that depends on the verb.
     static func value(ofUnreached field: String) -> CELValue? {
         switch field {
         case "succeeded": .bool(false)
@@ -218,7 +217,7 @@ final class StepRecord: Hashable, Sendable {
 
     private static let fieldNames = ["outcome", "succeeded", "results", "items", "result", "branches"]
 
-    /// One field of ``value``; nothing where it has none of this name.
+    /// Returns one field of ``value``, or `nil` if there is no such field.
     func value(of field: String) -> CELValue? {
         switch field {
         case "succeeded": return .bool(self.outcome == .succeeded)
@@ -232,9 +231,10 @@ final class StepRecord: Hashable, Sendable {
         }
     }
 
-    /// Why there are no results, where that is not because there was nothing to look at.
+    /// An unknown value that explains why the results are missing, or `nil` if they are present or there were no
+    /// targets.
     ///
-    /// An empty list would say that nothing is wrong with any node.
+    /// An empty list would wrongly suggest that no node has a problem.
     private var missingResults: CELValue? {
         guard self.outcome != .succeeded, self.results.isEmpty else {
             return nil
@@ -261,10 +261,10 @@ final class StepRecord: Hashable, Sendable {
     }
 }
 
-/// What is left of a branch of `parallel`.
+/// The result of one branch of a `parallel`.
 struct BranchRecord: Hashable, Sendable {
     var name: String
-    /// Nothing when it was not walked, or not to its end.
+    /// `nil` if the branch did not run to its end.
     var outcome: Outcome?
 
     var value: CELValue {
@@ -280,7 +280,7 @@ struct BranchRecord: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension Scope {
     func mix(into fingerprint: inout StateFingerprint, live: PlanRelevance.Live) {

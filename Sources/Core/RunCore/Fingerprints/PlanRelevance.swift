@@ -5,40 +5,43 @@ import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
-/// Which parts of a run's memory can still decide something, and what the run can still come to.
+/// A liveness analysis of a plan: which parts of a run's state can still affect a decision, and which steps are still
+/// reachable.
 ///
-/// Worked out once from the plan: what a later condition, target or command reads is told apart, the rest is not. The texts of
-/// messages decide nothing. A field counts as read when its name stands anywhere in a deciding expression, which is more than is read
-/// and never less. (Two whole results that are compared with `==` would be compared by all their fields; nodes, which are compared,
-/// have an identity.)
+/// It is computed once per plan. Only values that a later condition, target or command reads distinguish states.
+/// Message texts affect no decision. A field counts as read if its name appears anywhere in a deciding expression,
+/// which is a safe over-approximation. (Comparing two whole results with `==` would read all their fields, but nodes
+/// are compared by identity.)
 package struct PlanRelevance: Sendable {
-    /// What can matter from one place of the plan on.
+    /// The state that is live from one position in the plan.
     package final class Live: Sendable {
         let steps: [(name: StepName, parts: StepParts)]
         let variables: [String]
         let fields: Set<String>
-        /// The same, sorted.
+        /// The fields, sorted.
         let fieldList: FieldList
-        /// With what properties read of nodes when an act is decided, sorted.
+        /// The sorted fields, including those that invariants read from nodes when an action is decided.
         let seenFieldList: FieldList
-        /// Which of ``fieldList`` results of commands have, each with its place there.
+        /// The command result fields in ``fieldList``, each with its index there.
         let commandFields: [(place: Int, field: CommandResult.Field)]
-        /// Which of ``seenFieldList`` expressions see of nodes, by both places.
+        /// The observed node fields in ``seenFieldList``, with their indices in both lists.
         let observedFields: [(place: Int, index: Int)]
-        /// Whether what was known of a node when a result came in is read from the result.
+        /// Whether an expression reads a node's facts as captured in a result.
         let readsTargetFacts: Bool
-        /// Whether an expression reads what is known of nodes by themselves.
+        /// Whether an expression reads node facts directly.
         let readsNodes: Bool
-        /// Everything that can still be under way, this place itself among it.
+        /// The states that can still run, including this one.
         package let states: Set<StateID>
-        /// The same, by region and place in it.
+        /// `states` as a table by region and index.
         private let places: [[Bool]]
-        /// Whether an act can still be decided, or end.
+        /// Whether an action can still be decided or can still end.
         package let canAct: Bool
-        /// The selections from which nodes can still be looked at or acted upon; nothing when it can be any node.
+        /// The selections whose nodes can still be probed or acted on, or `nil` for any node.
         package let selections: Set<String>?
 
-        /// `entering` is what is read if the step begins anew: the nodes that it is about are worked out then.
+        /// Creates the live set.
+        ///
+        /// `entering` holds the reads of re-entering the step, which recomputes its targets.
         fileprivate init(
             _ reads: StateReads,
             entering: StateReads,
@@ -72,40 +75,40 @@ package struct PlanRelevance: Sendable {
             self.selections = sources.selections(behind: entering)
         }
 
-        /// Whether the state can still be under way.
+        /// Whether the state can still run.
         package func isAhead(_ state: StateID) -> Bool {
             self.places[state.region.index][state.index]
         }
 
-        /// Whether the status that an act of the step ends with is read.
+        /// Whether the exit status or HTTP status of the step's actions is read.
         package func readsStatus(of step: StepName) -> Bool {
             !self.fields.isDisjoint(with: ["exit_status", "status"]) && self.parts(of: step).contains(.results)
         }
 
-        /// What of a step is read.
+        /// Returns the parts of a step's record that are read.
         func parts(of step: StepName) -> StepParts {
             self.steps.first { $0.name == step }?.parts ?? []
         }
     }
 
     private struct Place: Sendable {
-        /// Before the step has begun its work.
+        /// The live set before the step starts its work.
         var entering: Live
-        /// Once it is at it: what was worked out when it began is not worked out again.
+        /// The live set while the step is working, without the values that are computed only on entry.
         var working: Live
     }
 
-    /// By region and place in it.
+    /// The live sets by region and index.
     private var places: [[Place?]]
     let liveAtTheEnd: Live
     let liveAnywhere: Live
     private(set) var readsReason = false
     private(set) var readsElapsed = false
     private(set) var readsStaleFacts = false
-    /// Whether what happened may be undone, so that it must be remembered.
+    /// Whether actions may be undone, so that they must be remembered.
     let undoes: Bool
     private var regionsEnteredAgain: Set<RegionID> = []
-    /// What properties read of nodes when an act is decided.
+    /// The node fields that invariants read when an action is decided.
     private let judged: Set<String>
 
     package init(of plan: Plan) {
@@ -114,7 +117,7 @@ package struct PlanRelevance: Sendable {
         for case .neverStep(_, let condition) in plan.properties {
             judged.add(condition.cel)
         }
-        // Whether an act takes a quorum away is judged whatever the runbook says.
+        // The quorum invariant reads `serving` for every runbook.
         let judgedFields = judged.fields.union(["serving"])
         self.judged = judgedFields
         var entries: [StateID: StateReads] = [:]
@@ -166,32 +169,34 @@ package struct PlanRelevance: Sendable {
         return isWorking ? place.working : place.entering
     }
 
-    /// Whether a field of one of these names is read from this place on, by the run or by a property of an act that can still come.
+    /// Whether any of these fields is read from this position on, by the run or by an invariant of a later action.
     package func reads(anyOf names: Set<String>, from live: Live) -> Bool {
         !live.fields.isDisjoint(with: names) || live.canAct && !self.judged.isDisjoint(with: names)
     }
 
-    /// All that a run can make of these reports from a place on: two that agree in it lead it to the same.
+    /// Returns a digest of the parts of these reports that are live.
     ///
-    /// That a target said something at all is known by more than one fact.
+    /// Reports with equal digests have the same effect on the run.
+    ///
+    /// More than one fact shows whether a target answered at all.
     package func digest(of reports: [ProbeReport], from live: Live) -> StateFingerprint {
         var digest = StateFingerprint()
         for report in reports {
             digest.mix(report.target?.text ?? "")
             digest.mix(report.facts.count > 1)
-            // Why something is not known can become the reason of what the run does, and a reason can be read, too.
+            // The reason for an unknown value can become `run.reason`, which expressions can read.
             digest.mix(report.facts, self.readsReason ? FieldList(report.facts.keys) : live.seenFieldList)
         }
         return digest
     }
 
-    /// Whether a state of the region can be come to again, so that its count of visits matters.
+    /// Whether a state of the region can be re-entered, so that its visit count matters.
     func isEnteredAgain(_ region: RegionID) -> Bool {
         self.regionsEnteredAgain.contains(region)
     }
 }
 
-/// Names of fields, sorted, with the place of each.
+/// Sorted field names with their indices.
 struct FieldList: Sendable {
     let names: [String]
     private let places: [String: Int]
@@ -201,9 +206,9 @@ struct FieldList: Sendable {
         self.places = Dictionary(uniqueKeysWithValues: zip(self.names, self.names.indices))
     }
 
-    /// Calls `body` with those facts that have one of the names, in the order of the names.
+    /// Calls `body` with the facts that are in the list, in list order.
     ///
-    /// Many fields are read of one thing or another, and each thing has few.
+    /// The list is usually much longer than the set of facts.
     func eachFact(of facts: [String: Fact], _ body: (Int, Fact) -> Void) {
         var found: [(place: Int, fact: Fact)] = []
         found.reserveCapacity(facts.count)
@@ -219,7 +224,7 @@ struct FieldList: Sendable {
     }
 }
 
-/// Goes through the lists of steps from their ends, and gathers what comes later.
+/// A backward pass over the step lists that collects the later reads.
 private struct LivenessAnalysis {
     let plan: Plan
     let entries: [StateID: StateReads]
@@ -255,7 +260,7 @@ private struct LivenessAnalysis {
         }
         var (entering, working) = (own, own)
         var isSettled = false
-        // Steps lead on, as a rule: from the end of the list once is enough, and once more for each jump back into another.
+        // Iterate to a fixed point. Forward edges need one pass, and each chained backward jump needs another.
         while !isSettled {
             isSettled = true
             for index in states.indices.reversed() {
@@ -274,7 +279,7 @@ private struct LivenessAnalysis {
         for (index, state) in states.enumerated() {
             found[StateID(region: region, index: index)] = (entering[index], working[index])
             for body in state.action.regions {
-                // Further iterations may come, so that all of the body is still ahead.
+                // More iterations may follow, so the whole body is still live.
                 self.add(body, after: working[index], to: &found)
             }
         }
@@ -282,7 +287,7 @@ private struct LivenessAnalysis {
 }
 
 extension Plan {
-    /// Whether this runbook, or one that it calls, undoes what happened when it fails.
+    /// Whether this runbook, or one that it calls, undoes its actions on failure.
     package var undoesSomewhere: Bool {
         self.undoesOnFailure ?? false
             || self.states.contains { _, state in
@@ -292,7 +297,7 @@ extension Plan {
 }
 
 extension PlanState {
-    /// The states of its region that it can lead to.
+    /// The successor states in its region.
     package var destinations: [Int] {
         var all: [Destination] = [self.routes.failed, self.routes.timedOut, self.routes.refused]
         all += self.routes.inDoubt.map { [$0] } ?? []
@@ -303,7 +308,7 @@ extension PlanState {
         case .probe, .wait, .run, .request, .approve, .notify, .parallel, .forEach, .call, .set, .pause:
             all.append(self.routes.succeeded)
         }
-        // A 'when' that does not hold goes on as if the step had succeeded, whatever the step is.
+        // A step skipped by `when` takes its success route, whatever its verb.
         if self.when != nil {
             all.append(self.routes.succeeded)
         }

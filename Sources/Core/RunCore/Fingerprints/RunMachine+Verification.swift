@@ -5,27 +5,27 @@ import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
-/// What the verifier asks a run: nothing here changes it.
+/// Read-only queries for the verifier.
 extension RunMachine {
-    /// What tells this run apart from every other that could go on differently; see ``PlanRelevance``.
+    /// Returns a fingerprint that differs between runs that can behave differently; see ``PlanRelevance``.
     package func fingerprint(_ view: PlanRelevance) -> StateFingerprint {
         var fingerprint = StateFingerprint()
         self.mixState(into: &fingerprint, view)
         return fingerprint
     }
 
-    /// The moments that the run waits for by itself.
+    /// The run's pending timers and deadlines.
     package struct Clocks: Hashable, Sendable {
-        /// What comes next when nothing else does, earliest first: a look, a retry, the end of a pause or of a gate.
+        /// The pending timers, earliest first: probes, retries, and the ends of pauses and gates.
         package var timers: [Instant] = []
-        /// When waits and proofs give up, while they rest between two looks.
+        /// The timeouts of the waits and `verify` checks that are between two probes.
         package var limits: [Instant] = []
-        /// Deadlines of steps under way, outermost first.
+        /// The deadlines of the running steps, outermost first.
         package var deadlines: [Deadline] = []
     }
 
     package struct Deadline: Hashable, Sendable {
-        /// Nothing for the run's own.
+        /// `nil` for the run's own deadline.
         package var step: StepKey?
         package var at: Instant
     }
@@ -50,7 +50,7 @@ extension RunMachine {
         return clocks
     }
 
-    /// The acts of which the run does not know yet whether they happened.
+    /// The actions whose outcome the run does not know yet.
     package var actsInDoubt: [EffectID] {
         var acts: [EffectID] = []
         self.eachStep { step in
@@ -67,7 +67,7 @@ extension RunMachine {
         case unknown(reason: String)
     }
 
-    /// What the run knew about a condition on nodes when it asked for its last act; what it saw too long ago it does not know.
+    /// Evaluates a node condition with the facts that were fresh when the run requested its last action.
     package func evidence(for condition: Expression) -> Evidence {
         let stale = self.knowledge.nodesStaleAtLastAct(for: condition)
         guard stale.isEmpty else {
@@ -79,14 +79,14 @@ extension RunMachine {
         return Evidence(self.knowledge.verdict(on: condition))
     }
 
-    /// The same condition, if one saw the nodes as in these reports.
+    /// Evaluates a node condition with the facts in these reports.
     package func verdict(on condition: Expression, seeing reports: [ProbeReport]) -> Evidence {
         var context = self.knowledge
         context.observe(reports)
         return Evidence(context.verdict(on: condition))
     }
 
-    /// What the run knew of a node when it asked for its last act, and was fresh enough to decide upon.
+    /// Returns a node's facts if they were fresh when the run requested its last action.
     package func freshFacts(of node: NodeName) -> [String: Fact]? {
         self.knowledge.factsAtLastAct(of: node)
     }
@@ -121,7 +121,7 @@ extension StepMachine {
         }
     }
 
-    /// Whether what is worked out when the step begins has been worked out.
+    /// Whether the step has evaluated its entry expressions.
     var isWorking: Bool {
         switch self.phase {
         case .guarding, .preparing, .over: false
@@ -141,7 +141,9 @@ extension StepMachine {
         }
     }
 
-    /// When the step was entered is left out: deadlines may pass at any time.
+    /// Adds the state to a fingerprint.
+    ///
+    /// The entry time is omitted, because the verifier lets deadlines pass at any time.
     func mix(
         into fingerprint: inout StateFingerprint,
         _ view: PlanRelevance,

@@ -5,10 +5,10 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// 128 bits that tell apart what can behave differently from now on.
+/// A 128-bit hash of the state that can affect future behaviour.
 ///
-/// Two chains of multiply and rotate over the same words, with different constants. It is for searches within one process and is
-/// never stored.
+/// It runs two multiply-rotate chains with different constants over the same words. It is used only within one process
+/// and is never stored.
 package struct StateFingerprint: Hashable, Sendable {
     package private(set) var low: UInt64 = 0x9e37_79b9_7f4a_7c15
     package private(set) var high: UInt64 = 0xc2b2_ae3d_27d4_eb4f
@@ -95,7 +95,7 @@ package struct StateFingerprint: Hashable, Sendable {
         self.mix(0)
     }
 
-    /// The same as of its facts.
+    /// Mixes a command result exactly as its facts would be mixed.
     private mutating func mix(_ result: CommandResult, _ fields: [(place: Int, field: CommandResult.Field)]) {
         for (place, field) in fields {
             if let fact = result[field] {
@@ -106,7 +106,7 @@ package struct StateFingerprint: Hashable, Sendable {
         self.mix(0)
     }
 
-    /// The same as of its facts.
+    /// Mixes an observation exactly as its facts would be mixed.
     mutating func mix(_ sight: NodeSnapshot, _ live: PlanRelevance.Live) {
         guard sight.isAllObserved else {
             self.mix(sight.facts, live.seenFieldList)
@@ -159,7 +159,9 @@ package struct StateFingerprint: Hashable, Sendable {
         self.mix(UInt64(values.count))
     }
 
-    /// Why something is unknown is left out: it decides nothing.
+    /// Mixes a value.
+    ///
+    /// The reasons of unknown values are omitted, because they affect no decision.
     mutating func mix(_ value: CELValue, _ live: PlanRelevance.Live) {
         switch value {
         case .null: self.mix(10)
@@ -223,7 +225,8 @@ package struct StateFingerprint: Hashable, Sendable {
     private mutating func mix(_ record: CELRecord, _ live: PlanRelevance.Live) {
         self.mix(22)
         self.mix(record.identity ?? record.typeName)
-        // A node is looked at anew wherever its name is read; what was known of it when a result came in matters if that is read.
+        // A node's facts are refreshed whenever it is read, so the facts captured in a result matter only if an
+        // expression reads them.
         guard record.identity == nil || live.readsTargetFacts else {
             return
         }

@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// What of a step's record is read.
+/// The parts of a step's record that are read.
 struct StepParts: OptionSet, Hashable, Sendable {
     let rawValue: UInt8
 
@@ -20,7 +20,7 @@ struct StepParts: OptionSet, Hashable, Sendable {
         self.rawValue = rawValue
     }
 
-    /// By the name that stands after the step's in an expression.
+    /// Creates the set for the field name that follows the step's name in an expression.
     init(_ name: String?) {
         switch name {
         case "succeeded": self = .succeeded
@@ -33,9 +33,11 @@ struct StepParts: OptionSet, Hashable, Sendable {
     }
 }
 
-/// What deciding expressions read.
+/// The values that deciding expressions read.
 struct StateReads: Equatable {
-    /// By the name after `steps`; an empty one when all are read.
+    /// The parts read of each step.
+    ///
+    /// An empty name stands for all steps.
     private(set) var steps: [String: StepParts] = [:]
     private(set) var roots: Set<String> = []
     private(set) var fields: Set<String> = []
@@ -46,7 +48,7 @@ struct StateReads: Equatable {
 
     init() {}
 
-    /// What is worked out once, when the step is entered.
+    /// Collects the reads that happen once, when the step is entered.
     init(entryTo state: PlanState, _ id: StateID) {
         self.states = [id]
         for expression in [state.when].compactMap({ $0 }) + state.preparedExpressions {
@@ -55,7 +57,7 @@ struct StateReads: Equatable {
         self.add(state.action.entryTemplates)
     }
 
-    /// What is worked out again and again while the step is at work.
+    /// Collects the reads that happen repeatedly while the step runs.
     init(workOf state: PlanState, _ id: StateID) {
         self.states = [id]
         for expression in [state.require].compactMap({ $0 }) + state.action.workExpressions {
@@ -101,7 +103,7 @@ struct StateReads: Equatable {
             let parts = word.split(separator: ".").map { String($0) }
             self.fields.formUnion(parts)
             for part in parts {
-                // Those that a function reads stand in no expression.
+                // Host functions read fields that do not appear in the expression.
                 self.fields.formUnion(HostFunctions.fieldsRead[part] ?? [])
             }
             for (part, next) in zip(parts, parts.dropFirst())
@@ -112,18 +114,19 @@ struct StateReads: Equatable {
     }
 }
 
-/// Where the nodes come from that a name stands for.
+/// Traces each name back to the selections that its nodes come from.
 struct NodeSources {
-    /// Names that every expression knows and that hold no nodes by themselves.
+    /// The built-in names that contain no nodes of their own.
     static let withoutNodes: Set<String> = [
         "steps", "run", "parameters", "settings", "cluster", "clusters", "result", "results", "target",
     ]
 
     private let selections: Set<String>
-    /// What the value of a variable, or the targets of a step, were made from.
+    /// The reads from which each variable's value and each step's targets are computed.
     private var variables: [String: StateReads] = [:]
     private var steps: [String: StateReads] = [:]
-    /// A called runbook has selections of its own, and what is undone is known to the run alone.
+    /// Whether the sources cannot be traced, because a called runbook has its own selections, or undo targets are known
+    /// only at run time.
     private let isOpen: Bool
 
     init(_ plan: Plan) {
@@ -148,7 +151,7 @@ struct NodeSources {
         }
     }
 
-    /// The selections behind everything that is read; nothing when that cannot be told.
+    /// Returns the selections behind all the reads, or `nil` if they cannot be determined.
     func selections(behind reads: StateReads) -> Set<String>? {
         guard !self.isOpen, reads.steps[""] == nil else {
             return nil
@@ -191,7 +194,7 @@ extension PlanState {
 }
 
 extension PlanAction {
-    /// Every expression that is looked at again and again.
+    /// The expressions that are evaluated repeatedly.
     fileprivate var workExpressions: [Expression] {
         switch self {
         case .wait(let action): [action.until]
@@ -201,7 +204,7 @@ extension PlanAction {
         }
     }
 
-    /// The templates of a probe that is asked as it was when the step began.
+    /// The templates of a probe, which are rendered once on entry.
     fileprivate var entryTemplates: [Template] {
         switch self {
         case .probe(let action): action.probe.templates
@@ -210,7 +213,7 @@ extension PlanAction {
         }
     }
 
-    /// The templates that become part of each command, and of the probe that shows what it did.
+    /// The templates of each command and of its `verify` probe.
     fileprivate var workTemplates: [Template] {
         switch self {
         case .run(let action):

@@ -5,11 +5,11 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// The shortest and the longest way through a list of steps whose times are known.
+/// Computes the shortest and longest paths through a list of steps with known durations.
 enum DurationBounds {
-    /// The shortest way through a region on which every step succeeds; endless when there is none.
+    /// Returns the duration of the shortest path on which every step succeeds, or `endless` if there is none.
     ///
-    /// `exits` is what it takes to leave the region from within each step, and `end` what it takes behind the last one.
+    /// `exits` holds the time to leave the region from inside each step, and `end` the time after the last step.
     static func shortest(
         _ states: [PlanState],
         _ times: [Milliseconds],
@@ -18,7 +18,7 @@ enum DurationBounds {
     ) -> Milliseconds {
         var shortest = [Milliseconds](repeating: PlanPreview.endless, count: states.count)
         var isSettled = false
-        // Each round settles one state more at least.
+        // Each round finalizes at least one more state.
         while !isSettled {
             isSettled = true
             for index in states.indices.reversed() {
@@ -35,7 +35,9 @@ enum DurationBounds {
         return shortest.first ?? end
     }
 
-    /// The longest way through a region; a region with jumps back is bounded by all its visits.
+    /// Returns the duration of the longest path.
+    ///
+    /// A region with backward jumps is bounded by the sum of all its visits.
     static func longest(_ states: [PlanState], _ times: [Milliseconds]) -> (Milliseconds, StepName?) {
         guard !states.isEmpty else {
             return (.zero, nil)
@@ -63,7 +65,7 @@ enum DurationBounds {
 }
 
 extension Plan {
-    /// Variables that are made longer by what they are themselves, and so by each visit.
+    /// The variables that are extended with their own value, so that they grow with each visit.
     var growingVariables: Set<String> {
         var reads: [String: Set<String>] = [:]
         var adding: Set<String> = []
@@ -93,7 +95,7 @@ extension Plan {
         )
     }
 
-    /// Whether a step leads back to one before it, somewhere.
+    /// Whether any step jumps backwards.
     var jumpsBack: Bool {
         self.states.contains { id, state in state.destinations.contains { $0 <= id.index } }
     }

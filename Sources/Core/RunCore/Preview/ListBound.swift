@@ -5,19 +5,22 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// How long a list can be at most and which nodes can be in it, told from how it is made and before anything is known.
+/// Statically bounds a list's length and the nodes that it can contain.
 ///
-/// `steps.look.results.filter(r, !r.answered)` has no more elements, and no other nodes, than `look` looks at.
+/// For example, `steps.check.results.filter(r, !r.answered)` has no more elements, and no other nodes, than the targets
+/// of `check`.
 struct ListBound {
     struct Extent: Hashable {
-        /// Nothing when nobody can tell: a text that is split has as many parts as it likes.
+        /// The maximum length, or `nil` if it is unbounded, as for a split string.
         var most: Int?
-        /// Nothing when any node may be in it.
+        /// The possible nodes, or `nil` if any node is possible.
         var nodes: Set<NodeName>?
-        /// How long each of its elements is at most, where those are lists of which that can be told.
+        /// The maximum length of each element, if the elements are bounded lists.
         var inner: Int?
 
-        /// How many elements all its lists have together; more than a run could ever walk are as good as no bound.
+        /// The maximum total length of the nested lists.
+        ///
+        /// A count beyond what any run could iterate is treated as unbounded.
         var flattened: Int? {
             guard let most = self.most, let inner = self.inner, inner == 0 || most <= Int(Int32.max) / inner else {
                 return nil
@@ -25,7 +28,7 @@ struct ListBound {
             return most * inner
         }
 
-        /// What holds if it is the one or the other.
+        /// Returns an extent that covers both alternatives.
         func joined(with other: Extent) -> Extent {
             let nodes = self.nodes.flatMap { own in other.nodes.map { own.union($0) } }
             return Extent(
@@ -40,18 +43,18 @@ struct ListBound {
         }
     }
 
-    /// How many nodes there are.
+    /// The number of nodes in the inventory.
     let inventory: Int
-    /// Selections, and what `set` steps and loops before have named.
+    /// The extents of selections, and of the variables of earlier `set` steps and loops.
     var names: [String: Extent]
-    /// The results of each step before.
+    /// The extents of earlier steps' results.
     var results: [String: Extent] = [:]
 
     func extent(_ node: CELNode) -> Extent {
         self.bound(node) ?? Extent(most: nil, nodes: self.nodes(node))
     }
 
-    /// How many nodes the list names at most: one that is in it twice counts once.
+    /// Returns the maximum number of distinct nodes in the list.
     func nodeCount(_ extent: Extent) -> Int {
         min(extent.most ?? self.inventory, extent.nodes?.count ?? self.inventory, self.inventory)
     }
@@ -67,7 +70,7 @@ struct ListBound {
         case .call(let call) where call.name == "flatten" && call.arguments.isEmpty:
             call.receiver.flatMap(self.bound).map { Extent(most: $0.flattened, nodes: nil) }
         case .call(let call):
-            // These give back what they are given, or less of it.
+            // These functions return a subset of their input.
             ["reverse", "sort", "distinct", "slice"].contains(call.name) ? call.receiver.flatMap(self.bound) : nil
         case .macro(let macro): self.bound(macro)
         case .literal, .local, .path, .optionalSelect, .has, .index, .optionalIndex, .optionalElement, .map, .not,
@@ -99,7 +102,7 @@ struct ListBound {
         lists.reduce(0) { Extent.both($0, self.bound($1)?.most, max) }
     }
 
-    /// `map(r, r.target)` and its like name the same nodes again.
+    /// Whether a macro such as `map(r, r.target)` yields the same nodes as its input.
     private func keepsNode(_ macro: CELMacro) -> Bool {
         switch macro.body?.kind {
         case .local(macro.variable, _): return true
@@ -138,7 +141,7 @@ struct ListBound {
         }
     }
 
-    /// `steps.NAME.results`.
+    /// Returns the extent of `steps.NAME.results`.
     private func results(_ selection: CELSelection) -> Extent? {
         guard selection.field == "results", case .select(let step) = selection.operand.kind,
             case .global("steps") = step.operand.kind

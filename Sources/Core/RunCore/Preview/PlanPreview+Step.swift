@@ -4,42 +4,42 @@
 package import RunPlan
 package import RunVocabulary
 
-/// What a preview is made of.
+/// The parts of a preview.
 extension PlanPreview {
     package struct Step: Hashable, Sendable {
         package var state: PlanState
         package var region: RegionID
-        /// How many lists of steps are around it.
+        /// The nesting depth.
         package var depth: Int
-        /// Whether it is what undoes the step before.
+        /// Whether this is the undo of the previous step.
         package var isUndo: Bool
         package var targets: TargetPreview?
-        /// Of a loop: how many elements its list has at most, where that can be told.
+        /// For a loop, the maximum number of elements, if known.
         package var elements: Int?
         package var commands: [CommandPreview]
-        /// For computed targets: what each that may be among them would be sent, as far as it can be told.
+        /// For computed targets, the commands that the candidates would receive, as far as they are known.
         package var possible: [PossibleCommand]
         /// The command of its `ssh` probe, or of the `ssh` probe of its `verify`.
         package var probeCommand: [String]?
         package var needs: [UnmetNeed]
-        /// From entering to leaving it, if all goes well.
+        /// The duration if everything succeeds.
         package var best: Milliseconds
-        /// The longest; ``PlanPreview/endless`` when nobody can tell.
+        /// The worst-case duration, or ``PlanPreview/endless`` if it is unbounded.
         package var worst: Milliseconds
     }
 
-    /// A length that only the run itself can tell, and that no deadline bounds.
+    /// A duration that is known only at run time and is not bounded by a deadline.
     package struct Unbounded: Hashable, Sendable {
         package var step: StepName
         package var expression: String
     }
 
-    /// What is as long as this has no bound.
+    /// The duration that stands for "unbounded".
     package static let endless = Milliseconds(.max)
 
     package enum TargetPreview: Hashable, Sendable {
         case nodes([NodeName])
-        /// Only a probe can tell; at most so many, and none but these.
+        /// Targets that depend on probe results, with an upper bound and the candidates.
         case computed(expression: String, atMost: Int, among: [NodeName])
 
         package var most: Int {
@@ -56,7 +56,7 @@ extension PlanPreview {
         }
     }
 
-    /// One command for several targets, of which a probe will tell which are among them.
+    /// One command for several candidate targets, from which a probe will select.
     package struct PossibleCommand: Hashable, Sendable {
         package var targets: [NodeName]
         package var command: Action.Command

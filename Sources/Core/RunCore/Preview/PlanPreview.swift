@@ -5,32 +5,34 @@ import CELExpressions
 package import RunPlan
 package import RunVocabulary
 
-/// What a plan would do with an inventory, as far as it can be told without looking at the world.
+/// A static preview of what a plan would do with an inventory, computed without probing.
 ///
-/// It renders commands with the same code that runs use; what only a probe can tell is given as its expression and a bound.
+/// It renders commands with the same code as real runs. A value that depends on a probe is shown as its expression and
+/// a bound.
 package struct PlanPreview: Sendable {
     private var context: RunContext
-    /// The selections whose nodes are certain, of the runbook that is being walked.
+    /// The current runbook's selections whose nodes are known.
     private var selections: Set<String> = []
     private let plan: Plan
     private let longestLook: Milliseconds
     private var bounds: ListBound
     package private(set) var steps: [Step] = []
-    /// Of the main list; the lists at the end of a run come on top.
+    /// The worst-case duration of the main list, without `on_failure` and `finally`.
     package private(set) var worst = Milliseconds.zero
     private var worstAtTheEnd = Milliseconds.zero
-    /// All that can be undone, one after the other.
+    /// The worst-case duration of all undo steps in sequence.
     private var worstOfUndoing = Milliseconds.zero
-    /// How long what has just been walked may go on when it is stopped: a runbook that is called walks the lists at its end.
+    /// How long the last visited step can continue after being stopped, because a called runbook runs its cleanup
+    /// lists.
     private var tidying = Milliseconds.zero
     private var tidyingOfMain = Milliseconds.zero
-    /// The step that takes the largest part of it.
+    /// The step that contributes most to the worst case.
     package private(set) var dominating: StepName?
-    /// Of the whole run, if all goes well: pauses, and what waits must see before they believe it.
+    /// The duration of the whole run if everything succeeds, made up of pauses and the hold times of waits.
     package private(set) var shortest = Milliseconds.zero
-    /// The least that it takes until a `finish`, in the lists that have been walked.
+    /// The minimum time until a `finish`, for each visited list.
     private var finishings: [RegionID: Milliseconds] = [:]
-    /// What keeps the longest time from being told.
+    /// The durations that make the worst case unbounded.
     private var unbounded: [Unbounded] = []
     /// Variables that can grow each time they are set.
     private let growing: Set<String>
@@ -46,7 +48,9 @@ package struct PlanPreview: Sendable {
         InventoryNeeds(context: self.context, bounds: self.bounds).unmetByTriggers
     }
 
-    /// Steps that are `unsettled` wait in doubt for a person who never comes.
+    /// Creates a preview.
+    ///
+    /// The `unsettled` steps are assumed to wait in doubt indefinitely.
     package init(of binding: RunBinding, unsettled: Set<StepName> = []) {
         self.unsettled = unsettled
         var context = RunContext(binding: binding)
@@ -59,12 +63,14 @@ package struct PlanPreview: Sendable {
         self.know(binding.plan.selections)
         self.walk()
         if self.plan.jumpsBack {
-            // What is set further down is known now where it is read again.
+            // Make a second pass, now that the variables set by later steps are known.
             self.walk()
         }
     }
 
-    /// A selection that depends on what only the run can tell may have any node.
+    /// Records the selections.
+    ///
+    /// One that depends on run-time values may contain any node.
     private mutating func know(_ selections: [Selection]) {
         self.selections = []
         self.bounds = ListBound(inventory: self.bounds.inventory, names: [:])
@@ -100,7 +106,7 @@ package struct PlanPreview: Sendable {
         }
     }
 
-    /// Why nobody can tell the longest time, with the cure; nothing when it has a bound.
+    /// The reason that the worst case is unbounded and how to fix it, or `nil` if it is bounded.
     package var boundlessText: String? {
         guard self.longest == Self.endless else {
             return nil
@@ -109,10 +115,11 @@ package struct PlanPreview: Sendable {
         return "unbounded: \(why ?? "a step has no time limit"); add a 'deadline' to limit it"
     }
 
-    /// The longest that the whole run can take: the main list, cut short by the run's deadline, then undoing and the lists at its end.
+    /// The worst-case duration of the whole run: the main list, capped by the run's deadline, plus undo, `on_failure`
+    /// and `finally`.
     ///
-    /// What is in flight when a deadline passes is given time to stop. Waiting for a person to settle what is in doubt has no bound but
-    /// the deadline.
+    /// Commands in flight at a deadline get time to stop. Only the deadline bounds the wait for an operator to resolve
+    /// a command in doubt.
     package var longest: Milliseconds {
         let main = self.plan.deadline.map { min(self.worst, $0 + Self.stopping + self.tidyingOfMain) } ?? self.worst
         return main + self.worstAtTheEnd + (self.plan.undoesSomewhere ? self.worstOfUndoing : .zero)
@@ -122,7 +129,7 @@ package struct PlanPreview: Sendable {
 
     private typealias Length = (best: Milliseconds, worst: Milliseconds, dominating: StepName?)
 
-    /// The least that it takes until a `finish` inside the step ends its runbook; endless when there is none.
+    /// Returns the minimum time until a `finish` inside the step ends its runbook, or `endless` if there is none.
     private func finishing(inside state: PlanState) -> Milliseconds {
         if case .call = state.action {
             return Self.endless
@@ -170,7 +177,7 @@ package struct PlanPreview: Sendable {
             }
             self.tidying = max(self.tidying, tidyingOfOthers)
             if let undo = state.undo {
-                // Walked at the end of the run, if at all.
+                // An undo runs at the end of the run, if at all.
                 let worst = self.add(undo, depth: depth + 1).worst
                 self.worstOfUndoing = self.worstOfUndoing + worst
             }
@@ -191,7 +198,7 @@ package struct PlanPreview: Sendable {
         return (best == Self.endless ? .zero : best, worst, dominating)
     }
 
-    /// What the lists of steps inside an action can take; nothing when it has none.
+    /// Returns the durations of the step lists inside an action, or `nil` if it has none.
     private mutating func times(
         inside state: PlanState,
         _ elements: Elements?,
@@ -211,7 +218,7 @@ package struct PlanPreview: Sendable {
         }
     }
 
-    /// A called runbook is walked with its own parameters, settings and selections.
+    /// Returns the durations of a called runbook, using its own parameters, settings and selections.
     private mutating func times(
         of call: CallAction,
         _ state: PlanState,
@@ -257,29 +264,34 @@ package struct PlanPreview: Sendable {
         }
         self.worstOfUndoing = undoing * most
         let isCertain = elements?.isExact ?? false
-        // Fewer elements can take more rounds, where the width is a share of them.
+        // If the width is a percentage, fewer elements can take more rounds.
         let rounds = Self.most(upTo: most, isCertain: isCertain) { count in
             let width = max(loop.serial.resolved(of: count), 1)
             return (count + width - 1) / width
         }
         let best = isCertain ? body.best * rounds + pause * max(rounds - 1, 0) : .zero
-        // Every iteration that ends begins the pause anew for all places, which then do not keep in step.
+        // Each ending iteration restarts the pause for all slots, so they drift apart.
         let staggered = body.worst * (rounds + 1) + pause * most
         let together = pause > .zero ? min(staggered, round * most) : round * rounds
         return (best, self.takesTurns(state) ? round * most : together)
     }
 
-    /// The most rounds for `count` things, or for fewer; no share of a thousand takes more than it does of less.
+    /// Returns the maximum number of rounds for up to `count` items.
+    ///
+    /// Counts above 1,000 need not be tried, because they take no more rounds for any percentage.
     private static func most(upTo count: Int, isCertain: Bool, _ rounds: (Int) -> Int) -> Int {
         isCertain || count < 1 ? rounds(count) : (1...min(count, 1_000)).reduce(rounds(count)) { max($0, rounds($1)) }
     }
 
-    /// An act under `require` waits for all others, so that what stands side by side may go one after the other.
+    /// Whether the step contains a mutating action with `require`.
+    ///
+    /// Such an action waits for all others, which can serialize parallel work.
     private func takesTurns(_ state: PlanState) -> Bool {
         self.plan.holds(in: state) { $0.require != nil && $0.action.acting?.effect.changesTheWorld ?? false }
     }
 
-    /// The longest that what has just been walked takes under a deadline; so many reasons for no bound were known before it.
+    /// Caps the last visited step's worst case at a deadline, and drops the unbounded durations that were found inside
+    /// it.
     private mutating func cut(
         _ worst: Milliseconds,
         of state: PlanState,
@@ -304,13 +316,13 @@ package struct PlanPreview: Sendable {
         }
     }
 
-    /// What a loop goes through.
+    /// The elements of a loop.
     private struct Elements {
-        /// Nothing when nobody can tell.
+        /// The maximum count, or `nil` if it is unbounded.
         var most: Int?
-        /// Whether they are as many as that.
+        /// Whether `most` is the exact count.
         var isExact: Bool
-        /// Nothing when they are no nodes, as far as can be told.
+        /// `nil` if the elements are not known to be nodes.
         var targets: TargetPreview?
     }
 
@@ -334,7 +346,7 @@ package struct PlanPreview: Sendable {
         return Elements(most: extent.most, isExact: false, targets: targets)
     }
 
-    /// Unknown, unless it is the same whatever happens in the run.
+    /// Returns the value if it is the same in every run, and unknown otherwise.
     private func certainValue(of expression: Expression) -> CELValue {
         let known = self.selections.union(Self.fixedNames)
         let isCertain =
@@ -365,19 +377,19 @@ package struct PlanPreview: Sendable {
         self.context.binding.inventory.nodes.map(\.name).filter { nodes?.contains($0) ?? true }
     }
 
-    /// What later steps may refer to.
+    /// Records the bounds of the values that later steps can refer to.
     private mutating func remember(_ state: PlanState, _ targets: TargetPreview?) {
         let extent = targets.map { ListBound.Extent(most: $0.most, nodes: Set($0.candidates)) }
         switch state.action {
         case .probe, .wait, .run, .request:
-            // What the engine asks itself has one result.
+            // A probe that the engine sends itself has one result.
             self.bounds.results[state.step.text] = extent ?? ListBound.Extent(most: 1, nodes: nil)
         case .forEach, .approve, .notify, .choose, .parallel, .call, .set, .pause, .finish: break
         }
         switch state.action {
         case .set(let values):
             for value in values {
-                // One name may be set at several places, and either may hold.
+                // A variable may be set in several places, so join the bounds.
                 var fresh = self.bounds.extent(value.value.cel.root)
                 if let list = self.list(value.value), fresh.nodes != nil {
                     fresh = ListBound.Extent(most: list.count, nodes: Set(list.flatMap { NodeValue.names(in: $0) }))
@@ -387,7 +399,7 @@ package struct PlanPreview: Sendable {
                 }
                 self.bounds.names[value.name] = self.bounds.names[value.name].map { $0.joined(with: fresh) } ?? fresh
             }
-        // One of the elements, which may be a list itself.
+        // The loop variable is one element, which may itself be a list.
         case .forEach(let loop):
             let most = self.bounds.extent(loop.elements.cel.root).inner
             self.bounds.names[loop.name] = ListBound.Extent(most: most, nodes: extent?.nodes)
@@ -401,10 +413,10 @@ package struct PlanPreview: Sendable {
 
     // MARK: Time
 
-    /// How long a target's command may be given to end once its time is up.
+    /// The time that a command may take to stop after its timeout.
     package static let stopping = Milliseconds.seconds(15)
 
-    /// The longest that one target can take, with all attempts.
+    /// Returns the worst-case duration for one target, including all attempts.
     private func longest(
         _ action: ActionSpecification,
         _ retry: Retry?,
@@ -420,7 +432,7 @@ package struct PlanPreview: Sendable {
         return retry?.within.map { min(all, $0 + one) } ?? all
     }
 
-    /// A duration that is worked out; endless when only the run itself can tell it.
+    /// Evaluates a duration, or returns `endless` if it is known only at run time.
     private mutating func length(_ expression: Expression, of state: PlanState) -> Milliseconds {
         guard case .duration(let duration) = self.certainValue(of: expression) else {
             self.unbounded.append(Unbounded(step: state.step, expression: expression.text))
@@ -449,7 +461,7 @@ package struct PlanPreview: Sendable {
             let batches = Self.most(upTo: count, isCertain: isCertain) { action.batch.count(of: $0) }
             let pauses = action.batch.pause * (batches - 1)
             let one = state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero
-            // Under a condition they go one after the other, whatever the batch.
+            // Mutating commands with `require` run one at a time, regardless of the batch size.
             let isSingle = state.require != nil && action.fullEffect.changesTheWorld
             return (pauses, one * (isSingle ? count : batches) + pauses)
         case .request: return (.zero, state.action.acting.map { self.longest($0, state.retry, timeout) } ?? .zero)

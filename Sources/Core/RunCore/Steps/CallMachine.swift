@@ -5,12 +5,13 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Walks the runbook that a `call` names, as one step.
+/// Runs a called runbook as one step.
 ///
-/// The called runbook sees its own parameters, settings and selections and nothing of its caller. Its `on_failure` and `finally` are walked as in
-/// a run of its own, and a `finish` in it ends it alone. Once it has failed only a person stops it: half undone is worse than late.
+/// The called runbook sees only its own parameters, settings and selections. Its `on_failure` and `finally` run as in a
+/// separate run, and its `finish` ends only the call. Once it has failed, only an operator can stop it, because a
+/// partial undo is worse than a late one.
 struct CallMachine: Hashable, Sendable {
-    /// A machine that holds steps, which may hold machines like this one.
+    /// The nested machine, which may itself contain call machines.
     private enum Inside: Hashable, Sendable {
         case nothing
         case runbook(CopyOnWriteBox<RunbookMachine>)
@@ -18,7 +19,7 @@ struct CallMachine: Hashable, Sendable {
 
     private var inside = Inside.nothing
     private var isStopping = false
-    /// What `run.reason` and `run.step` say in there: nothing of the caller, or of a call beside this one.
+    /// The values of `run.reason` and `run.step` inside the call, isolated from the caller and from parallel calls.
     private var reason = ""
     private var failedStep = ""
 
@@ -59,13 +60,13 @@ struct CallMachine: Hashable, Sendable {
         if case .runbook(let runbook) = self.inside { runbook.value.isFailing } else { false }
     }
 
-    /// Why it is stopped has been said further out, and holds inside, too.
+    /// Marks the call as stopping, and adopts the caller's reason.
     private mutating func takeReason(_ context: RunContext) {
         self.isStopping = true
         (self.reason, self.failedStep) = (context.reason, context.failedStep)
     }
 
-    /// Says that the step is being stopped, before ``resume(_:_:)`` acts upon it.
+    /// Marks the step as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping(_ context: RunContext) {
         guard !self.isFailing, case .runbook(var runbook) = self.inside else {
             return
@@ -101,7 +102,7 @@ struct CallMachine: Hashable, Sendable {
         return ending.map { self.completion($0, &context) }
     }
 
-    /// The caller's are kept here while the called runbook moves, and the other way round.
+    /// Swaps the caller's and the callee's reason and failed step.
     private mutating func exchangeReasons(_ context: inout RunContext) {
         swap(&self.reason, &context.reason)
         swap(&self.failedStep, &context.failedStep)
@@ -127,7 +128,7 @@ struct CallMachine: Hashable, Sendable {
         return completion
     }
 
-    /// Works out what the called runbook sees; what cannot be told is not given.
+    /// Returns the reason that the call's arguments are unknown or invalid, or `nil`.
     private static func refusal(of frame: Frame, _ action: CallAction, _ context: RunContext) -> String? {
         for parameter in action.parameters where action.arguments.contains(where: { $0.name == parameter.name }) {
             let value = frame.parameters[parameter.name] ?? .null
@@ -149,7 +150,7 @@ struct CallMachine: Hashable, Sendable {
 }
 
 extension Frame {
-    /// What the runbook that is called from `context` sees, with its arguments as `value` works them out.
+    /// Creates the frame of a runbook called from `context`, evaluating its arguments with `value`.
     init(of action: CallAction, in context: RunContext, value: (Expression) -> CELValue) {
         self.init(parameters: [:], settings: action.settings ?? [], fresh: action.fresh)
         for parameter in action.parameters {
@@ -166,7 +167,7 @@ extension Frame {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension CallMachine {
     /// When the called runbook's deadline would be enforced, if it has one and it still can be.
@@ -199,7 +200,7 @@ extension PlanParameter.Kind {
 }
 
 extension CELValue {
-    /// What an expression sees of a secret: nothing that it could tell anyone.
+    /// Returns the value that expressions see for a secret, which is unknown so that it cannot leak.
     static func secret(_ name: String) -> CELValue {
         .unknown(CELUnknown("'\(name)' is a secret"))
     }

@@ -5,10 +5,11 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Walks the body of a `for_each` once for each element, at most `serial` at a time.
+/// Runs the body of a `for_each` once for each element, at most `serial` at a time.
 ///
-/// After `stop_after_failures` failed iterations no further one begins, and those under way are stopped. So they are after a `finish`
-/// inside the body, which ends the run once they are at their end; of two the first counts. What is left in doubt is the stronger word.
+/// After `stop_after_failures` failed iterations, no new one starts and the running ones are stopped. A `finish` in the
+/// body also stops them, and ends the run once they have ended. The first `finish` wins, but an in-doubt outcome
+/// overrides it.
 struct LoopMachine: Hashable, Sendable {
     private struct Iteration: Hashable, Sendable {
         let index: Int
@@ -28,7 +29,7 @@ struct LoopMachine: Hashable, Sendable {
     private var lastFailure: String?
     private var restUntil: Instant?
     private var isStopping = false
-    /// Whether the iterations under way were told to stop.
+    /// Whether the running iterations were asked to stop.
     private var hasToldToStop = false
     private var finish: Finish? {
         didSet { self.isStopping = self.isStopping || self.finish != nil }
@@ -69,7 +70,7 @@ struct LoopMachine: Hashable, Sendable {
         return self.fill(step, &context)
     }
 
-    /// Says that the loop is being stopped, before ``resume(_:_:)`` acts upon it.
+    /// Marks the loop as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping(_ context: RunContext) {
         self.isStopping = true
         for position in self.running.indices {
@@ -100,7 +101,7 @@ struct LoopMachine: Hashable, Sendable {
         }
     }
 
-    /// Moves every running iteration and takes out those that ended.
+    /// Advances every running iteration and removes those that ended.
     private mutating func eachRunning(
         _ step: StepMachine,
         _ context: inout RunContext,
@@ -173,7 +174,7 @@ struct LoopMachine: Hashable, Sendable {
         return isOver ? self.completion(context) : nil
     }
 
-    /// Stops the iterations under way once one of them has decided that the loop ends.
+    /// Stops the running iterations once one of them has ended the loop.
     private mutating func stopOthers(_ action: ForEachAction, _ step: StepMachine, _ context: inout RunContext) {
         guard !self.hasToldToStop, self.finish != nil || self.failures >= action.stopAfterFailures else {
             return
@@ -219,10 +220,12 @@ struct LoopMachine: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension LoopMachine {
-    /// Of iterations that are over nothing matters but how many failed, unless the list of them is read.
+    /// Adds the state to a fingerprint.
+    ///
+    /// Only the failure count of ended iterations matters, unless their list is read.
     func mix(
         into fingerprint: inout StateFingerprint,
         _ view: PlanRelevance,

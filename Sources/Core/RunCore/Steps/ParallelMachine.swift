@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Walks the branches of a `parallel`, all at the same time.
+/// Runs the branches of a `parallel` step concurrently.
 ///
 /// ```
 ///     begin ──▶ branches under way ──as many succeeded as the join needs──▶ the others are stopped ──▶ succeeded
@@ -13,8 +13,8 @@ import RunVocabulary
 ///                    └ a `finish` in one: the others are stopped ──▶ finished
 /// ```
 ///
-/// A branch that fails stops no other one: a branch is written to be walked to its end, and half of it may be worse than none. What makes
-/// the others needless is success.
+/// A failed branch does not stop the others, because half a branch may be worse than none. They are stopped when enough
+/// branches have succeeded, or when one finishes the run.
 struct ParallelMachine: Hashable, Sendable {
     private struct Running: Hashable, Sendable {
         let index: Int
@@ -30,9 +30,9 @@ struct ParallelMachine: Hashable, Sendable {
     private var outcomes: [Int: Outcome] = [:]
     private var failures: [String] = []
     private var finish: Finish?
-    /// The whole step is being stopped, not only branches that are not needed.
+    /// Whether the whole step is stopping, and not just its unneeded branches.
     private var isStopping = false
-    /// Enough have succeeded, or a `finish` was reached: the branches under way have been told to stop.
+    /// Whether enough branches succeeded or a `finish` was reached, so that the running branches were asked to stop.
     private var isDecided = false
 
     mutating func begin(_ step: StepMachine, _ context: inout RunContext) -> StepCompletion? {
@@ -67,7 +67,7 @@ struct ParallelMachine: Hashable, Sendable {
         return self.move(.cancel, step, &context)
     }
 
-    /// Says that the step is being stopped, before ``resume(_:_:)`` acts upon it.
+    /// Marks the step as stopping, for ``resume(_:_:)`` to act on.
     mutating func markStopping(_ context: RunContext) {
         self.isStopping = true
         for position in self.running.indices {
@@ -143,7 +143,7 @@ struct ParallelMachine: Hashable, Sendable {
         let reason = self.failures.isEmpty ? nil : self.failures.joined(separator: "; ")
         var completion: StepCompletion
         if self.outcomes.values.contains(.inDoubt) {
-            // However the others came out: what was left in doubt while stopping is neither done nor not done.
+            // A branch left in doubt while stopping puts the whole step in doubt, regardless of the others.
             completion = StepCompletion(.inDoubt, reason: reason)
         } else if self.isStopping {
             completion = StepCompletion(.cancelled, reason: reason ?? "stopped")
@@ -160,7 +160,7 @@ struct ParallelMachine: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension ParallelMachine {
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance, _ context: RunContext) {

@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// Walks one runbook: the run's own, or one that a `call` names.
+/// Executes one runbook, either the run's own or a called one.
 ///
 /// ```
 ///     ready ──▶ main ──ends──────────────────────────────────────▶ finally ──▶ over
@@ -12,20 +12,22 @@ import RunVocabulary
 ///                 └ cancel ─────────────────────────────────────────┘
 /// ```
 ///
-/// *Undoing* is passed through unless `on_failure` says `undo: true`. `finally` is walked at every end, and nothing stops it. What is done
-/// to tidy up is undone by no caller.
+/// *Undoing* is skipped unless `on_failure` has `undo: true`. `finally` runs at every end and cannot be stopped. A
+/// caller never undoes these cleanup actions.
 struct RunbookMachine: Hashable, Sendable {
     enum Move: Hashable, Sendable {
         case enter
         case handle(RunEvent)
-        /// *Overdue*: its time was up while no engine was there.
+        /// Resume.
+        ///
+        /// `isOverdue` means that the deadline passed while no engine was running.
         case resume(isOverdue: Bool)
         case cancel
     }
 
     struct Ending: Hashable, Sendable {
         var outcome: RunOutcome
-        /// Whether something that it did is in doubt because it was stopped.
+        /// Whether stopping it left an action in doubt.
         var isInDoubt: Bool
     }
 
@@ -39,16 +41,20 @@ struct RunbookMachine: Hashable, Sendable {
     }
 
     private let regions: RunbookRegions
-    /// What the keys of its steps begin with.
+    /// The prefix of its step keys.
     private let prefix: String
-    /// What stands around all of its steps; after the main list, what that one left.
+    /// The scope around all its steps.
+    ///
+    /// After the main list, it includes that list's results.
     private var outer: Scope
     private let startedAt: Instant
     private var stage: Stage = .ready
-    /// How it will have come out, once the lists at its end are walked.
+    /// The outcome to report once `on_failure` and `finally` have run.
     private var verdict: RunOutcome = .succeeded
     private var isInDoubt = false
-    /// What `run.step` and `run.reason` said when the lists at its end began: what fails in them has reasons of its own, and they are not the run's.
+    /// The values of `run.step` and `run.reason` when the cleanup lists began.
+    ///
+    /// Failures inside those lists must not replace them.
     private var failure: [String] = []
     private(set) var isCancelled = false
     private var isDeadlineEnforced = false
@@ -76,7 +82,9 @@ struct RunbookMachine: Hashable, Sendable {
         return self.make(.handle(event), &context)
     }
 
-    /// Takes it up again; a deadline that passed while no engine was there is enforced before anything is asked for.
+    /// Resumes the runbook.
+    ///
+    /// A deadline that passed while no engine was running is enforced before any effect is requested.
     mutating func resume(_ context: inout RunContext) -> Ending? {
         let isOverdue = self.hasPassedDeadline(context)
         if isOverdue {
@@ -86,9 +94,11 @@ struct RunbookMachine: Hashable, Sendable {
         return self.make(.resume(isOverdue: isOverdue), &context)
     }
 
-    /// Stops what is under way and goes to `finally`; at its end already, it goes on.
+    /// Stops the running steps and goes to `finally`.
     ///
-    /// The reason is what to say; nothing when it has been said further out.
+    /// If only `finally` is left, it continues.
+    ///
+    /// `reason` is `nil` if an outer machine has already recorded one.
     mutating func cancel(because reason: String?, _ context: inout RunContext) -> Ending? {
         guard !self.isCancelled, !self.isAtItsEnd else {
             return nil
@@ -100,7 +110,7 @@ struct RunbookMachine: Hashable, Sendable {
         return self.make(.cancel, &context)
     }
 
-    /// Says that it is being cancelled, before ``resume(_:)`` acts upon it.
+    /// Marks the runbook as cancelling, for ``resume(_:)`` to act on.
     mutating func markCancelling(_ context: RunContext) {
         guard !self.isCancelled, !self.isAtItsEnd else {
             return
@@ -123,7 +133,7 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
-    // MARK: Looking
+    // MARK: Queries
 
     /// Whether only `finally` is left.
     var isAtItsEnd: Bool {
@@ -133,7 +143,7 @@ struct RunbookMachine: Hashable, Sendable {
         }
     }
 
-    /// Whether it has failed and does what it says for that.
+    /// Whether it has failed and is running its failure handling.
     var isFailing: Bool {
         switch self.stage {
         case .undoing, .onFailure: true
@@ -199,12 +209,12 @@ struct RunbookMachine: Hashable, Sendable {
         _ scope: Scope,
         _ context: inout RunContext
     ) -> Ending? {
-        // What comes after the main list still sees what it did.
+        // The cleanup lists can see the main list's results.
         self.outer.takeOver(scope)
         switch ending {
         case .completed:
             self.verdict = .succeeded
-            // Why an earlier step went another way is no reason for a run that came out well.
+            // A successful run does not report the reason of an earlier handled failure.
             context.reason = ""
             return self.enterFinally(&context)
         case .finished(let outcome, let reason):
@@ -217,7 +227,7 @@ struct RunbookMachine: Hashable, Sendable {
             self.verdict = .cancelled
             return self.enterFinally(&context)
         case .failed(let key, let outcome, let why) where self.isCancelled || self.isDeadlineEnforced:
-            // What was left in doubt while stopping must be told besides why it was stopped.
+            // Report the doubt in addition to the reason for stopping.
             context.reason += "; \(key) is \(outcome.rawValue): \(why)"
             self.isInDoubt = outcome == .inDoubt
             self.verdict = self.isCancelled ? .cancelled : .failed
@@ -256,7 +266,7 @@ struct RunbookMachine: Hashable, Sendable {
             return self.enterFinally(&context)
         case .stopped(let reason):
             context.reason += "; \(reason)"
-            // Half done and half undone is for a person to look at.
+            // A partial undo needs an operator.
             self.verdict = .escalated
             return self.enterOnFailure(&context)
         }
@@ -278,7 +288,7 @@ struct RunbookMachine: Hashable, Sendable {
         context.forgetUndoable(under: "\(self.prefix)on_failure/")
         switch ending {
         case .finished(_, let reason) where self.verdict == .escalated:
-            // The undoing has stopped, and no `finish` makes that good.
+            // The undo has stopped, and no `finish` can override that.
             let isTold = reason.firstRange(of: context.reason) != nil
             context.reason = isTold ? reason : reason.isEmpty ? context.reason : "\(reason); \(context.reason)"
         case .finished(let outcome, let reason):
@@ -340,7 +350,7 @@ struct RunbookMachine: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension RunbookMachine {
     func mix(
@@ -374,12 +384,12 @@ extension RunbookMachine {
                 fingerprint.mix(text)
             }
         }
-        // What the lists at the end of a called runbook read is not told apart from what is read elsewhere.
+        // The analysis does not separate the reads of a called runbook's cleanup lists from other reads.
         let seesAll = self.isInMain || isCalled
         self.outer.mix(into: &fingerprint, live: seesAll ? view.liveAnywhere : view.liveAtTheEnd)
     }
 
-    /// What can still matter, where its outermost step stands now.
+    /// Returns the live set at the position of its outermost step.
     func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         switch self.stage {
         case .main(let sequence), .onFailure(let sequence), .finally(let sequence): sequence.value.ahead(view)

@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Walks the states of one region: the main steps, one iteration of a loop, a branch, `on_failure`, `finally` or an undo.
+/// Executes the states of one region: the main steps, one loop iteration, a branch, `on_failure`, `finally` or an undo.
 ///
 /// ```
 ///     enter ──▶ step ──outcome──▶ next step … ──▶ ended(completed)
@@ -22,9 +22,9 @@ struct SequenceMachine: Hashable, Sendable {
     }
 
     private let region: RegionID
-    /// What the keys of its steps begin with.
+    /// The prefix of its step keys.
     private let prefix: String
-    /// What its step is called in place of its own name, where that would not tell it from others.
+    /// A name to use for its step if the step's own name would be ambiguous.
     private let name: String?
     private var scope: Scope
     private var visits = Visits()
@@ -45,7 +45,7 @@ struct SequenceMachine: Hashable, Sendable {
         self.scope = Scope(variables: variables, width: width)
     }
 
-    /// What its steps left behind, for the scopes of regions that come after it.
+    /// Its step results, for the scopes of later regions.
     var finalScope: Scope {
         self.scope
     }
@@ -75,14 +75,14 @@ struct SequenceMachine: Hashable, Sendable {
         }
     }
 
-    /// Asks again for everything that was open when the engine before this one ended.
+    /// Reissues all requests that were pending when the previous engine exited.
     mutating func resume(_ context: inout RunContext) -> Ending? {
         self.inScope(&context) { machine, context in
             machine.follow(machine.step?.resume(&context), &context)
         }
     }
 
-    /// Says that the sequence is being cancelled, before ``resume(_:)`` acts upon it.
+    /// Marks the sequence as cancelling, for ``resume(_:)`` to act on.
     mutating func markCancelling(_ context: RunContext) {
         self.isCancelling = true
         self.step?.markStopping(as: .cancelled, reason: "cancelled", context)
@@ -151,7 +151,9 @@ struct SequenceMachine: Hashable, Sendable {
         return nil
     }
 
-    /// A notice that was not delivered keeps nothing from going on, so it must not hide why the run is where it is.
+    /// Whether this is a failed `notify` that does not change the route.
+    ///
+    /// It must not overwrite the run's reason.
     private func isHarmless(_ destination: Destination, after step: PlannedStep) -> Bool {
         if case .notify = step.state.action { destination == step.state.routes.succeeded } else { false }
     }
@@ -225,12 +227,13 @@ struct SequenceMachine: Hashable, Sendable {
     }
 }
 
-/// How often each state of a list was entered.
+/// The visit counts of a list's states.
 ///
-/// Most are entered once, and there is a bit for that in the first of them: a machine that is copied has nothing to copy for it.
+/// Most states are entered once, which a bit set records for the first 64, so copying a machine copies nothing for
+/// them.
 private struct Visits: Hashable, Sendable {
     private var once: UInt64 = 0
-    /// Those that were entered again, and those that have no bit.
+    /// The counts of states that were re-entered or have no bit.
     private var others: [Int: Int] = [:]
 
     subscript(index: Int) -> Int {
@@ -238,7 +241,7 @@ private struct Visits: Hashable, Sendable {
         return (self.others.isEmpty ? nil : self.others[index]) ?? (isOnce ? 1 : 0)
     }
 
-    /// Counts a visit, and says the how manieth it is.
+    /// Counts a visit and returns its number.
     mutating func count(_ index: Int) -> Int {
         let visit = self[index] + 1
         if visit == 1, index < UInt64.bitWidth {
@@ -257,19 +260,19 @@ private struct Visits: Hashable, Sendable {
     }
 }
 
-/// How a step came out, with what it leaves to the steps after it.
+/// A step's outcome and the results that later steps can read.
 struct StepCompletion: Hashable, Sendable {
     var outcome: Outcome
     var reason: String?
     var results: [CELValue] = []
-    /// Which of the results are of acts that were done, but did not succeed: nothing showed their effect.
+    /// The indices of the results whose commands completed but whose effect was not verified.
     var unproven: [Int] = []
     var items: [CELValue] = []
     var branches: [BranchRecord] = []
     var values: NamedValues = [:]
-    /// How the runbook that was called came out.
+    /// The outcome of the called runbook.
     var runOutcome: RunOutcome?
-    /// Where `choose` leads, instead of the state's routes.
+    /// The destination that `choose` selected, which overrides the state's routes.
     var next: Destination?
     var finish: RunOutcome?
 
@@ -279,7 +282,7 @@ struct StepCompletion: Hashable, Sendable {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension SequenceMachine {
     func mix(
@@ -299,7 +302,7 @@ extension SequenceMachine {
         self.step?.mix(into: &fingerprint, view, live, context) ?? fingerprint.mix(0)
     }
 
-    /// What can still matter, where its step stands now.
+    /// Returns the live set at the position of its current step.
     func ahead(_ view: PlanRelevance) -> PlanRelevance.Live {
         guard let state = self.step?.state, let isWorking = self.step?.isWorking else {
             return view.liveAnywhere

@@ -4,7 +4,7 @@
 import RunPlan
 import RunVocabulary
 
-/// Asking people: `approve`.
+/// Implements `approve`.
 extension StepMachine {
     mutating func begin(
         _ action: ApproveAction,

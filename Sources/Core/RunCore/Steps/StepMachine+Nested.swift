@@ -5,18 +5,19 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Steps that hold other machines: a watch, a command, or lists of steps.
+/// Implements the steps that contain other machines: a wait, a command or step lists.
 extension StepMachine {
-    /// What is asked of the machine inside.
+    /// An input for the nested machine.
     enum NestedMove {
         case handle(RunEvent)
         case resume
         case stop
     }
 
-    /// Hands something to the machine inside; nothing when it has not come to its end.
+    /// Passes an input to the nested machine, and returns `nil` if it has not finished.
     mutating func moveNested(_ move: NestedMove, _ context: inout RunContext) -> StepCompletion? {
-        // The phase is let go of first, so that the machine is changed in place: a wide command has a thousand lanes to copy.
+        // Release the phase first, so that the machine is mutated in place. A wide command has a thousand lanes to
+        // copy.
         switch self.phase {
         case .watching(var watch):
             self.phase = .over
@@ -108,7 +109,7 @@ extension StepMachine {
         }
     }
 
-    /// Says to the machine inside that the step is being stopped, before it is taken up again.
+    /// Marks the nested machine as stopping, before it is resumed.
     mutating func markNestedStopping(_ context: RunContext) {
         switch self.phase {
         case .commanding(var command):
@@ -131,7 +132,7 @@ extension StepMachine {
         }
     }
 
-    // MARK: Beginning
+    // MARK: Starting
 
     mutating func begin(_ action: ForEachAction, _ context: inout RunContext) -> StepCompletion? {
         guard case .list(let elements) = context.evaluate(action.elements) else {

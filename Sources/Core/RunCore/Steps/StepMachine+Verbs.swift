@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// The verbs that need no machine of their own, and the beginning of those that do.
+/// Implements the verbs that need no machine of their own, and starts those that do.
 extension StepMachine {
     mutating func begin(
         _ action: ProbeAction,
@@ -31,7 +31,9 @@ extension StepMachine {
         }
     }
 
-    /// A probe has succeeded when every target gave an answer, whatever the answer is; an unanswered one is still a result.
+    /// Completes a `probe` step, which succeeds if every target answered, whatever the answer.
+    ///
+    /// Targets without an answer still get a result.
     func finishProbe(
         _ order: ProbeRequest,
         _ reports: [ProbeReport],
@@ -82,7 +84,7 @@ extension StepMachine {
         }
     }
 
-    /// A request is sent like a command, by the engine itself.
+    /// Starts a request, which the engine itself sends like a command.
     mutating func beginRequest(_ context: inout RunContext) -> StepCompletion? {
         var command = CommandMachine(targets: [nil], outputLimit: CommandReport.outputLimit)
         let completion = command.begin(self, &context)
@@ -103,7 +105,9 @@ extension StepMachine {
         return nil
     }
 
-    /// Told is told if one channel took it; a loss is recorded with its reason.
+    /// Completes a `notify` step, which succeeds if at least one channel accepted the message.
+    ///
+    /// Failed deliveries are recorded with their reasons.
     func finishTelling(_ deliveries: [Delivery]) -> StepCompletion {
         let problems = deliveries.compactMap { delivery in
             delivery.problem.map { "\(delivery.channel): \($0)" }
@@ -121,7 +125,7 @@ extension StepMachine {
                 completion.reason = self.planned.choices[index]
             case .fails: continue
             case .unknown(let reason):
-                // Whatever comes after it may not be the first that holds.
+                // Stop here, because a later true branch might not be the first true one.
                 completion.next = action.ifUnknown ?? action.otherwise
                 completion.reason = context.explanation(ofUnknown: branch.when, because: reason)
                 context.reason = completion.reason ?? ""

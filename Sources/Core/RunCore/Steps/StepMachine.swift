@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Carries one step from its guard to its outcome.
+/// Executes one step from its guard to its outcome.
 ///
 /// ```
 ///     enter ─▶ guarding ─▶ preparing ─▶ working ─▶ completion
@@ -14,8 +14,8 @@ import RunVocabulary
 ///                   refused
 /// ```
 ///
-/// *Guarding* and *preparing* wait for facts that `when`, targets and conditions read; they are passed through without an event
-/// when the facts are fresh. What *working* means depends on the verb.
+/// *Guarding* and *preparing* wait for the facts that `when`, targets and conditions read. They complete without an
+/// event if the facts are fresh. *Working* depends on the verb.
 struct StepMachine: Hashable, Sendable {
     enum Phase: Hashable, Sendable {
         /// Waits for the facts that `when` reads.
@@ -34,7 +34,7 @@ struct StepMachine: Hashable, Sendable {
         case over
     }
 
-    /// Why and as what a step ends before its end.
+    /// The outcome and reason with which a step is stopped early.
     private struct Stop: Hashable, Sendable {
         let outcome: Outcome
         let reason: String
@@ -48,10 +48,10 @@ struct StepMachine: Hashable, Sendable {
     let planned: PlannedStep
     private let enteredAt: Instant
     var phase: Phase = .over
-    /// The timeout and the pause, where they are worked out when the step begins.
+    /// The timeout and pause, if they are computed when the step starts.
     private(set) var timeout: Milliseconds?
     private(set) var pause: Milliseconds?
-    /// Why the step is being stopped before its end; decides its outcome once nothing is in flight.
+    /// The reason that the step is stopping, which determines its outcome once nothing is in flight.
     private var stopping: Stop?
 
     var isStopping: Bool {
@@ -125,24 +125,26 @@ struct StepMachine: Hashable, Sendable {
         }
     }
 
-    /// A step that is being stopped ends for the reason it is stopped for, unless something is left in doubt.
+    /// Replaces a stopping step's outcome and reason with those of the stop, unless it is in doubt.
     func adjusted(_ completion: StepCompletion?) -> StepCompletion? {
         guard var completion, let stopping, completion.outcome != .inDoubt else {
             return completion
         }
         completion.outcome = stopping.outcome
-        // What a called runbook leaves to people must not be lost behind that.
+        // Keep the reason of a called runbook that escalated.
         let left = completion.runOutcome == .escalated ? completion.reason : nil
         completion.reason = left.map { "\(stopping.reason); \($0)" } ?? stopping.reason
         completion.finish = nil
         return completion
     }
 
-    /// Ends the step early; returns nothing while commands have to be stopped first.
+    /// Ends the step early.
+    ///
+    /// Returns `nil` if commands must be stopped first.
     mutating func stop(as outcome: Outcome, reason: String, _ context: inout RunContext) -> StepCompletion? {
         let stop = Stop(outcome: outcome, reason: reason)
         guard self.stopping == nil else {
-            // A cancel that comes while a deadline is being enforced is the stronger word.
+            // A cancel overrides a deadline that is being enforced.
             self.stopping = outcome == .cancelled ? stop : self.stopping
             switch self.phase {
             case .looping, .branching, .calling: return context.isCancelling ? self.moveNested(.stop, &context) : nil
@@ -166,13 +168,13 @@ struct StepMachine: Hashable, Sendable {
         }
     }
 
-    /// Says that the step is being stopped, before ``resume(_:)`` acts upon it.
+    /// Marks the step as stopping, for ``resume(_:)`` to act on.
     mutating func markStopping(as outcome: Outcome, reason: String, _ context: RunContext) {
         self.stopping = self.stopping ?? Stop(outcome: outcome, reason: reason)
         self.markNestedStopping(context)
     }
 
-    /// Asks again for everything that was open, unless the step's deadline passed while no engine was there.
+    /// Reissues all pending requests, unless the step's deadline passed while no engine was running.
     mutating func resume(_ context: inout RunContext) -> StepCompletion? {
         if self.stopping == nil, let deadline = self.deadline, context.now >= deadline {
             self.markStopping(as: .timedOut, reason: "its deadline passed", context)
@@ -211,7 +213,7 @@ struct StepMachine: Hashable, Sendable {
         context.ask(for: .observe(request, nodes: nodes.sorted()))
     }
 
-    /// When a clock event is due, or nothing.
+    /// The time of the next clock event, if any.
     var wakeAt: Instant? {
         switch self.phase {
         case .guarding, .preparing, .probing, .telling, .over: nil

@@ -5,24 +5,28 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Something that happened and that its step says how to undo.
+/// A completed action whose step has an undo.
 struct UndoEntry: Hashable, Sendable {
     /// The step that did it.
     let key: StepKey
     let region: RegionID
-    /// What the step saw when it was left.
+    /// The scopes that were visible when the step ended.
     let scopes: [Scope]
-    /// On which nodes it happened, in the order of the step; empty for what has no target.
+    /// The nodes on which it ran, in step order.
+    ///
+    /// Empty for an action without targets.
     let targets: [NodeName]
-    /// Where it may have happened or not.
+    /// The targets on which its outcome is in doubt.
     let doubts: [String]
-    /// Whether it is certain to have happened anywhere.
+    /// Whether it certainly ran on at least one target.
     let hasHappened: Bool
-    /// Of a call: why its runbook could not undo all that it did, so that nothing before it is undone.
+    /// For a call, the reason that its runbook could not undo everything.
+    ///
+    /// Earlier steps are then not undone.
     var obstacle: String?
 }
 
-/// Undoes what happened, the last first, one act after the other.
+/// Undoes completed actions one at a time, in reverse order.
 ///
 /// ```
 ///     enter ──▶ undo of the last ──▶ undo of the one before … ──▶ completed
@@ -30,8 +34,8 @@ struct UndoEntry: Hashable, Sendable {
 ///                  └─────────────────────────────────────────▶ stopped
 /// ```
 ///
-/// Each undo is a step of its own, with receipts, proof and retries like any other. Once one fails nothing further is undone: what came
-/// before may depend on it, and a person has to look.
+/// Each undo is a regular step with receipts, verification and retries. After one fails, nothing further is undone,
+/// because earlier actions may depend on it and an operator must intervene.
 struct UndoMachine: Hashable, Sendable {
     enum Ending: Hashable, Sendable {
         case completed
@@ -43,7 +47,7 @@ struct UndoMachine: Hashable, Sendable {
         var sequence: SequenceMachine
     }
 
-    /// The next to be undone is the last.
+    /// The entries to undo, with the next one last.
     private var waiting: [UndoEntry]
     private var current: Current?
     private var isCancelling = false
@@ -113,7 +117,7 @@ struct UndoMachine: Hashable, Sendable {
         self.judge(entry, ending, &context) ?? self.beginNext(&context)
     }
 
-    /// Why nothing further is undone, if so.
+    /// Checks whether the undo must stop at this entry.
     private func judge(
         _ entry: UndoEntry,
         _ ending: SequenceMachine.Ending,
@@ -144,7 +148,7 @@ struct UndoMachine: Hashable, Sendable {
         return .stopped(reason: "the undoing stopped: \(reason)\(rest)")
     }
 
-    /// An undo sees what its step saw, and in `undone` the nodes on which it happened, the last first.
+    /// Runs `body` with the undone step's scopes, and with its affected nodes in `undone`, in reverse order.
     private static func inside<Result>(
         _ entry: UndoEntry,
         _ context: inout RunContext,
@@ -159,7 +163,7 @@ struct UndoMachine: Hashable, Sendable {
 }
 
 extension SequenceMachine {
-    /// Remembers what a step that can be undone has done.
+    /// Records the actions of a step that has an undo.
     func remember(_ done: StepCompletion, of step: StepMachine, in context: inout RunContext) {
         guard let region = step.planned.state.undo else {
             return
@@ -168,7 +172,7 @@ extension SequenceMachine {
             guard done.runOutcome == .succeeded else {
                 return
             }
-            // Undoing it as a whole takes the place of undoing what it did step by step.
+            // The step's own undo replaces the undos of its nested steps.
             context.forgetUndoable(under: "\(step.key)/")
             context.undoable.append(UndoEntry(of: step.key, region, in: context))
             return
@@ -204,7 +208,7 @@ extension SequenceMachine {
 }
 
 extension RunContext {
-    /// Of the steps whose keys begin so.
+    /// Removes the undo entries of the steps whose keys have this prefix.
     mutating func forgetUndoable(under prefix: @autoclosure () -> String) {
         if !self.undoable.isEmpty {
             self.undoable.removeAll { [prefix = prefix()] in $0.key.text.hasPrefix(prefix) }
@@ -222,7 +226,7 @@ extension UndoEntry {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension UndoEntry {
     func mix(into fingerprint: inout StateFingerprint, _ view: PlanRelevance) {

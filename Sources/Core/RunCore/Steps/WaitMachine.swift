@@ -5,7 +5,7 @@ import CELExpressions
 import RunPlan
 import RunVocabulary
 
-/// Looks again and again until a condition has held often enough in a row, or the time is up.
+/// Probes repeatedly until a condition has held enough times in a row, or the timeout expires.
 ///
 /// ```
 ///     looking ──reports──▶ judged ──held often enough──▶ succeeded
@@ -16,7 +16,7 @@ import RunVocabulary
 struct WaitMachine: Hashable, Sendable {
     private enum Phase: Hashable, Sendable {
         case looking(RequestID)
-        /// The reports are in; facts that `until` reads besides them are being fetched.
+        /// The reports have arrived, and the other facts that `until` reads are being fetched.
         case observing(RequestID)
         case resting(until: Instant)
     }
@@ -150,7 +150,9 @@ struct WaitMachine: Hashable, Sendable {
 }
 
 extension WaitAction {
-    /// A condition on `result` must hold for each target; one on `results` is asked once.
+    /// Evaluates `until`.
+    ///
+    /// A condition on `result` must hold for each target, and one on `results` is evaluated once.
     func verdict(on results: [CELValue], _ context: RunContext) -> Verdict {
         guard self.until.cel.referencedPaths.contains(where: { $0.root == "result" }) else {
             return context.verdict(on: self.until, with: ["results": .list(results)])
@@ -167,10 +169,12 @@ extension WaitAction {
     }
 }
 
-// MARK: - What the verifier reads
+// MARK: - Verifier support
 
 extension WaitMachine {
-    /// How long it has waited is left out: from any look on, the time may be up.
+    /// Adds the state to a fingerprint.
+    ///
+    /// The elapsed time is omitted, because the verifier lets the wait time out after any probe.
     func mix(into fingerprint: inout StateFingerprint, _ live: PlanRelevance.Live, areResultsRead: Bool) {
         switch self.phase {
         case .looking: fingerprint.mix(1)
@@ -179,7 +183,7 @@ extension WaitMachine {
             fingerprint.mix(self.reports, live)
         case .resting:
             fingerprint.mix(3)
-            // The last reports are the step's results when the time is up.
+            // The last reports become the step's results if it times out.
             if areResultsRead {
                 fingerprint.mix(self.reports, live)
             }
@@ -188,7 +192,7 @@ extension WaitMachine {
         fingerprint.mix(self.order)
     }
 
-    /// When it gives up, while it rests between two looks.
+    /// The time at which the wait times out, while it is between two probes.
     var givesUpAt: Instant? {
         if case .resting = self.phase { self.until } else { nil }
     }

@@ -3,13 +3,15 @@
 
 package import CELExpressions
 
-/// A checked expression of a runbook, with its place.
+/// A checked expression of a runbook, with its source position.
 ///
-/// In canonical JSON it is its text; reading it back parses the text again, because the text is the meaning.
+/// It is encoded as its text, which is parsed again on decoding.
 package struct Expression: Hashable, Sendable {
     package let cel: CELExpression
     package let place: Place
-    /// The selections whose facts it reads, in the order of their names: those must be fresh before it is evaluated.
+    /// The selections whose facts it reads, sorted by name.
+    ///
+    /// Those facts must be fresh before it is evaluated.
     package let reads: [String]
 
     package init(_ cel: CELExpression, place: Place, reads: [String] = []) {

@@ -4,9 +4,9 @@
 package import CELExpressions
 package import RunVocabulary
 
-/// One value that the world reported, in the few shapes a report needs.
+/// One value that a probe reported.
 ///
-/// Facts are what the journal keeps; expressions see them as CEL values.
+/// The journal stores facts, and expressions see them as CEL values.
 package enum Fact: Hashable, Sendable {
     case bool(Bool)
     case int(Int64)
@@ -16,10 +16,10 @@ package enum Fact: Hashable, Sendable {
     case double(Double)
     case moment(Instant)
     case samples([Sample])
-    /// It could not be found out, and why.
+    /// An unknown value, with the reason.
     case unknown(String)
 
-    /// One series of what a query gave: its labels, and a number, which may be none (`NaN`).
+    /// One series of a query result: its labels and its value, which may be `NaN`.
     package struct Sample: Hashable, Sendable, Codable {
         package var labels: [String: String]
         package var value: Double
@@ -49,7 +49,7 @@ package enum Fact: Hashable, Sendable {
         }
     }
 
-    /// For a reader: `true`, `leader`, `1m30s`, `unknown (timed out)`.
+    /// A human-readable form, such as `true`, `leader`, `1m30s` or `unknown (timed out)`.
     package var text: String {
         switch self {
         case .bool(let bool): "\(bool)"
@@ -66,7 +66,9 @@ package enum Fact: Hashable, Sendable {
 }
 
 extension Fact {
-    /// What is no number (`NaN`) is not known, and so holds in no comparison, instead of being below or above.
+    /// Converts a double.
+    ///
+    /// `NaN` becomes unknown, so that no comparison with it is true or false.
     private static func number(_ double: Double) -> CELValue {
         double.isNaN ? .unknown(CELUnknown("what was told is no number (NaN)")) : .double(double)
     }
@@ -107,7 +109,7 @@ extension CELTimestamp {
 }
 
 extension Milliseconds {
-    /// Saturates: three hundred years are enough for a runbook.
+    /// The duration in nanoseconds, saturating at about three hundred years.
     package var nanoseconds: Int64 {
         let (product, overflow) = self.count.multipliedReportingOverflow(by: 1_000_000)
         return overflow ? .max : product
@@ -124,7 +126,7 @@ extension Fact: Codable {
     private enum CodingKeys: String, CodingKey {
         case span = "ms"
         case unknown = "unknown"
-        // In an object: as such, a whole one could not be told from an integer, and what is no number not from a text.
+        // Doubles are wrapped in an object, because a whole one would look like an integer and `NaN` like a string.
         case double = "double"
         case moment = "at"
         case samples = "samples"

@@ -10,7 +10,7 @@ package enum HostFunctions {
         .function("best", [.list(.parameter("R"))], .parameter("R")),
     ]
 
-    /// The fields that a function reads of nodes and results without an expression's naming them, by its name.
+    /// The fields of nodes and results that each function reads implicitly, by function name.
     package static let fieldsRead: [String: Set<String>] = ["quorum": ["voter"], "best": ["epoch", "zxid"]]
 
     package static let table = CELHostFunctions { name, arguments throws(CELEvaluationError) in
@@ -21,7 +21,9 @@ package enum HostFunctions {
         }
     }
 
-    /// How many voters among the nodes make a majority; observers do not count.
+    /// Returns the number of voters that form a majority of the nodes.
+    ///
+    /// Observers do not count.
     private static func quorum(_ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
         guard case .list(let nodes) = arguments.first else {
             throw CELEvaluationError(.hostFunction, "'quorum' needs a list of nodes")
@@ -30,7 +32,7 @@ package enum HostFunctions {
         return .int(Int64(Inventory.quorum(voters: voters)))
     }
 
-    /// The result with the highest epoch, then zxid: whose data a new quorum can be built from.
+    /// Returns the result with the highest epoch and then zxid, whose data can seed a new quorum.
     private static func best(_ arguments: [CELValue]) throws(CELEvaluationError) -> CELValue {
         guard case .list(let results) = arguments.first else {
             throw CELEvaluationError(.hostFunction, "'best' needs a list of results")
@@ -61,7 +63,7 @@ package enum HostFunctions {
     private static func field(_ name: String, of value: CELValue) -> CELValue? {
         switch value {
         case .record(let record): record[name]
-        // Where somebody tries an expression, the nodes are what they wrote down.
+        // When a user tries out an expression, the nodes are plain maps.
         case .map(let map): map[name]
         default: nil
         }

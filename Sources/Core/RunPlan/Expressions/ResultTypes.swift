@@ -16,7 +16,7 @@ package enum ResultTypes {
         ] + observedFields.map { ($0.name, $0.type) } + [("observed_at", .timestamp)]
     )
 
-    /// What monitors find out about a node.
+    /// The node fields that monitors supply.
     private static let observedFields: [(name: String, type: CELType)] = [
         ("answered", .bool), ("serving", .bool), ("health", .string), ("mode", .string), ("zxid", .int),
         ("node_count", .int), ("problem", .string),
@@ -24,7 +24,7 @@ package enum ResultTypes {
 
     package static let observedFieldNames: [String] = observedFields.map(\.name)
 
-    /// One series of what a query gave.
+    /// One series of a query result.
     package static let sample = Self.record("sample", [("labels", .map(.string, .string)), ("value", .double)])
 
     package static let command = Self.result(
@@ -35,7 +35,9 @@ package enum ResultTypes {
         ]
     )
 
-    /// What a request was answered; `json` is the body, where it is JSON.
+    /// The response to a request.
+    ///
+    /// `json` is the parsed body, if it is JSON.
     package static let request = Self.record(
         "request_result",
         [
@@ -44,7 +46,7 @@ package enum ResultTypes {
         ]
     )
 
-    /// What is left of a step that sent a request.
+    /// The record of a step that sent a request.
     package static let requestStep = Self.record(
         "step",
         [
@@ -53,10 +55,10 @@ package enum ResultTypes {
         ]
     )
 
-    /// What an iteration of a loop leaves behind.
+    /// The record of one loop iteration.
     package static let item = Self.record("item", [("value", .dyn), ("outcome", .string), ("succeeded", .bool)])
 
-    /// What is left of a step of the given results.
+    /// Returns the record type of a step with these result and item types.
     package static func step(results: CELType, items: CELType) -> CELRecordType {
         self.record(
             "step",
@@ -64,10 +66,10 @@ package enum ResultTypes {
         )
     }
 
-    /// What a branch of `parallel` leaves behind.
+    /// The record of one branch of a `parallel`.
     package static let branch = Self.record("branch", [("outcome", .string), ("succeeded", .bool)])
 
-    /// What is left of a step with branches of these names.
+    /// Returns the record type of a step with these branches.
     package static func step(branches: [String]) -> CELRecordType {
         let type = self.record("branches", branches.map { ($0, .record(self.branch)) })
         return self.record("step", [("outcome", .string), ("succeeded", .bool), ("branches", .record(type))])
@@ -80,13 +82,15 @@ package enum ResultTypes {
 
     package static let cluster = Self.record("cluster", [("name", .string), ("id", .string)])
 
-    /// Another cluster; an empty text is what the configuration does not say.
+    /// Another cluster.
+    ///
+    /// Fields that are not configured are empty.
     package static let namedCluster = Self.record(
         "named_cluster",
         [("name", .string), ("id", .string), ("datacenter", .string)]
     )
 
-    /// The fields of all that tells of the world or of the run.
+    /// The field names of all records that describe the cluster or the run.
     package static let fieldNames = Set(
         ([node, command, request, run] + ProbeDescriptor.all.map(\.resultType)).flatMap { $0.fields.map(\.name) }
     )

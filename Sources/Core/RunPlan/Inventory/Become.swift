@@ -4,11 +4,11 @@
 // Swift names the key of an unlabelled associated value `_0`, and stores contain that key.
 // swift-format-ignore-file: NoLeadingUnderscores
 
-/// The user that commands are run as, after another has logged in.
+/// The user that commands switch to after login.
 package struct Become: Hashable, Sendable, Codable {
     package var user: String
     package var method: BecomeMethod
-    /// Where that user's receipts are kept, for one whose home folder takes none: an absolute path.
+    /// An absolute path for that user's receipts, if its home directory is not suitable.
     package var receipts: String?
 
     package init(user: String, method: BecomeMethod = .sudo, receipts: String? = nil) {
@@ -19,8 +19,8 @@ package struct Become: Hashable, Sendable, Codable {
 
     /// The words before the shell that reads the program.
     ///
-    /// `-n` asks for no password: who is not allowed is refused at once. `-H` gives the other user's home folder, in which the
-    /// receipts are.
+    /// `-n` fails at once instead of prompting for a password. `-H` selects the target user's home directory, which
+    /// holds the receipts.
     package var words: [String] {
         switch self.method {
         case .sudo: ["sudo", "-n", "-H", "-u", self.user, "--"]
@@ -38,7 +38,9 @@ package enum BecomeMethod: String, Hashable, Sendable, Codable, CaseIterable {
     case sudo = "sudo"
 }
 
-/// What a step says about it; without a word, the node's default counts.
+/// A step's choice of user.
+///
+/// Without one, the node's default applies.
 package enum BecomeChoice: Hashable, Sendable, Codable {
     case user(Become)
     /// The user that logs in.
@@ -72,7 +74,9 @@ extension Node {
     }
 }
 
-/// Where a secret is to be had, which is all that an inventory knows of it.
+/// The location of a secret.
+///
+/// An inventory never contains the value.
 package enum SecretSource: Hashable, Sendable, Codable {
     case variable(String)
     case file(String)
@@ -88,7 +92,7 @@ package enum SecretSource: Hashable, Sendable, Codable {
 
 /// An ssh-agent and the one key of it that is used.
 package struct AgentAccess: Hashable, Sendable, Codable {
-    /// Without it, what `SSH_AUTH_SOCK` says when the agent is needed.
+    /// The agent's socket, or `nil` to read `SSH_AUTH_SOCK` when the agent is needed.
     package var socket: String?
     package var publicKey: String
 

@@ -12,7 +12,7 @@ package struct HTTPEndpoint: Hashable, Sendable, Codable {
     package var token: SecretSource?
     /// Secret values are references; see ``ConfiguredSecrets``.
     package var headers: [String: String] = [:]
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     package var authorities: String?
     /// The URL of a proxy; its password is a reference.
     package var proxy: String?

@@ -3,29 +3,33 @@
 
 package import RunVocabulary
 
-/// The cluster as the configuration describes it: which nodes there are, what they are for and how they are reached.
+/// The cluster as configured: its nodes, their roles and how to reach them.
 ///
-/// A run keeps the inventory it was started with; editing the configuration never moves a target under a run's feet.
+/// A run keeps the inventory that it started with, so editing the configuration never changes its targets.
 package struct Inventory: Hashable, Sendable, Codable {
     package var clusterName: String
-    /// The id that ZooKeeper must still know after healing (`/cluster/id`); empty when it is not known.
+    /// The cluster id that ZooKeeper must still hold in `/cluster/id` after healing.
+    ///
+    /// Empty if it is unknown.
     package var clusterID: String
     /// The znode under which Kafka keeps its data, such as `/kafka`; `nil` for the root.
     package var zookeeperChroot: String?
-    /// Sorted by name, whoever sets them; those of a run were written down so.
+    /// The nodes, always sorted by name.
+    ///
+    /// Stored inventories have this order too.
     package var nodes: [Node] {
         didSet { self.nodes.sort { $0.name < $1.name } }
     }
     package var services: [Service]
-    /// The other clusters that the configuration knows, sorted by name; nothing when there are none.
+    /// The other configured clusters, sorted by name, or `nil` if there are none.
     package var clusters: [NamedCluster]?
-    /// How brokers are asked; nothing where anybody may.
+    /// The TLS and SASL settings for brokers, or `nil` if they need none.
     package var kafka: KafkaAccess?
-    /// Where pods are asked about; nothing where there are none.
+    /// The Kubernetes API settings, or `nil` if there are none.
     package var kubernetes: KubernetesAccess?
     /// The settings for HTTP probes and requests; `nil` if the configuration has none.
     package var endpoints: [HTTPEndpoint]?
-    /// The nodes that are asked over SSH whether they reach another one that is silent.
+    /// The nodes that are asked over SSH whether they can reach an unresponsive node.
     package var vantage: [NodeName]?
     /// The roles that the configuration declares, sorted by name; `nil` if it declares none.
     package var roles: [RoleTraits]?
@@ -41,7 +45,9 @@ package struct Inventory: Hashable, Sendable, Codable {
         self.position(of: name).map { self.nodes[$0] }
     }
 
-    /// Where it stands among ``nodes``; found by halves: a step on a thousand nodes asks for each of them.
+    /// Returns a node's index in ``nodes``.
+    ///
+    /// It uses binary search, because a step may look up a thousand nodes.
     package func position(of name: NodeName) -> Int? {
         var (low, high) = (0, self.nodes.count)
         while low < high {
@@ -55,7 +61,7 @@ package struct Inventory: Hashable, Sendable, Codable {
         return low < self.nodes.count && self.nodes[low].name == name ? low : nil
     }
 
-    /// The command that gives `verb` to `service` on `node`: the node's own, else the one for all.
+    /// Returns the command for a service verb on a node: the node's own, or else the inventory's default.
     package func command(of service: String, _ verb: ServiceVerb, on node: Node) -> [String]? {
         let candidates = node.services + self.services
         if let found = candidates.first(where: { $0.name == service }) {
@@ -69,7 +75,9 @@ package struct Inventory: Hashable, Sendable, Codable {
         return RoleTraits.kafkaBroker.service.flatMap { self.command(of: $0, verb, on: node) }
     }
 
-    /// How many voters are a majority of `nodes`; observers do not count.
+    /// Returns the majority of a number of voters.
+    ///
+    /// Observers do not count.
     package static func quorum(voters: Int) -> Int {
         voters / 2 + 1
     }
@@ -105,9 +113,9 @@ package struct Node: Hashable, Sendable, Codable {
     package var logFolder: String?
     package var ssh: SSHAccess?
     package var services: [Service]
-    /// How facts about it are found out: what its first monitor asks.
+    /// The probe of the node's first monitor.
     package var monitor: ProbeSpecification?
-    /// All of its monitors, where the configuration says anything of them; their names differ.
+    /// The configured monitors, which have unique names, or `nil` if none are configured.
     package var monitors: [NodeMonitor]?
 
     package init(name: NodeName, host: String, roles: [String]) {
@@ -122,7 +130,7 @@ package struct Node: Hashable, Sendable, Codable {
         self.services = []
     }
 
-    /// The port a runbook means by `client`, `broker` or `2181`.
+    /// Resolves a port name such as `client` or `broker`, or a number such as `2181`.
     package func port(named name: String) -> Int? {
         self.ports[name] ?? Int(name)
     }
@@ -150,20 +158,20 @@ package struct SSHAccess: Hashable, Sendable, Codable {
     package var address: String
     package var port: Int
     package var user: String
-    /// Pinned: `ssh-ed25519 AAAA…`, one line each.
+    /// The pinned host keys, one line each, such as `ssh-ed25519 AAAA…`.
     ///
-    /// None means that nothing can be run there.
+    /// Without any, no command can run on the host.
     package var hostKeys: [String]
-    /// Empty where an agent has the key.
+    /// Empty if an agent holds the key.
     package var identityFile: String
-    /// What opens the key file, if it has a passphrase.
+    /// The passphrase of the key file, if it has one.
     package var passphrase: SecretSource?
     package var agent: AgentAccess?
     /// A known-hosts file with further pinned keys.
     package var knownHosts: String?
-    /// The hosts on the way, the one that is reached directly first.
+    /// The jump hosts, starting with the one that is reached directly.
     package var jumps: [JumpAccess]?
-    /// Who commands and scripts are run as unless the step says otherwise.
+    /// The default user for commands and scripts, which a step can override.
     package var become: Become?
 
     package init(address: String, port: Int, user: String, hostKeys: [String], identityFile: String) {
@@ -188,7 +196,7 @@ package struct SSHAccess: Hashable, Sendable, Codable {
     }
 }
 
-/// A host on the way, and what messages call it.
+/// A jump host, with its name for messages.
 package struct JumpAccess: Hashable, Sendable, Codable {
     package var name: String
     package var access: SSHAccess
@@ -204,7 +212,7 @@ package struct JumpAccess: Hashable, Sendable, Codable {
     }
 }
 
-/// How a service is started, stopped and asked on its hosts: `systemctl`, or anything else.
+/// The commands that start, stop and query a service, such as those of `systemctl`.
 package struct Service: Hashable, Sendable, Codable {
     package var name: String
     /// By verb: `start`, `stop`, `restart`, `status`.

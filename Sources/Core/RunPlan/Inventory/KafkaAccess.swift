@@ -1,12 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What brokers want of who asks them, where their listeners are not open to everybody.
+/// The encryption and authentication that the brokers' listeners require.
 package struct KafkaAccess: Hashable, Sendable, Codable {
     package struct Encryption: Hashable, Sendable, Codable {
-        /// A PEM file of the authorities to trust, in place of the system's.
+        /// A PEM file of certificate authorities to trust instead of the system's.
         package var authorities: String?
-        /// What is shown where brokers want to know who connects; both or neither.
+        /// The client certificate for mutual TLS.
+        ///
+        /// Set both it and `key`, or neither.
         package var certificate: String?
         package var key: String?
 
@@ -32,7 +34,7 @@ package struct KafkaAccess: Hashable, Sendable, Codable {
 
         package var mechanism: Mechanism
         package var user: String
-        /// Read for each look.
+        /// The password, which is read again for each probe.
         package var password: SecretSource
 
         package init(_ mechanism: Mechanism, user: String, password: SecretSource) {

@@ -1,13 +1,13 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The API of Kubernetes, and who asks it.
+/// The address and credentials of the Kubernetes API.
 package struct KubernetesAccess: Hashable, Sendable, Codable {
-    /// `https://10.96.0.1:443`, without a path behind it.
+    /// The base URL without a path, such as `https://10.96.0.1:443`.
     package var url: String
-    /// Read for each question: a service account gets another one every hour.
+    /// The token, which is read again for each request because service account tokens rotate hourly.
     package var token: SecretSource?
-    /// A PEM file of the authorities to trust, in place of the system's.
+    /// A PEM file of certificate authorities to trust instead of the system's.
     package var authorities: String?
 
     package init(url: String, token: SecretSource? = nil, authorities: String? = nil) {

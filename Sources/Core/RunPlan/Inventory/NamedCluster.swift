@@ -1,12 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A cluster besides the one that is healed, such as its mirror in another data centre: what `clusters.NAME` says of it.
+/// Another cluster, such as a mirror in another data centre, which expressions read as `clusters.NAME`.
 package struct NamedCluster: Hashable, Sendable, Codable {
-    /// What runbooks call it.
+    /// The name that runbooks use for it.
     package var key: String
     package var name: String
-    /// Empty, like the datacenter, when the configuration does not say it.
+    /// The cluster id.
+    ///
+    /// Like `datacenter`, it is empty if it is not configured.
     package var id: String
     package var datacenter: String
 
@@ -28,7 +30,7 @@ package struct NamedCluster: Hashable, Sendable, Codable {
 /// A cluster that a runbook names: `clusters.NAME`.
 package struct PlanClusterName: Hashable, Sendable, Codable {
     package var name: String
-    /// Where it is named first; nothing when it is in another file.
+    /// The position of its first mention, or `nil` if that is in another file.
     package var place: Place?
 
     package init(name: String, place: Place?) {
@@ -43,7 +45,8 @@ package struct PlanClusterName: Hashable, Sendable, Codable {
 }
 
 extension Inventory {
-    /// With a cluster for each that the plan names, for worlds that nobody configured.
+    /// Returns the inventory with a placeholder for each cluster that the plan names, for simulations without a
+    /// configuration.
     package func pretendingClusters(of plan: Plan) -> Inventory {
         guard let names = plan.clusters, self.clusters == nil else {
             return self

@@ -3,18 +3,20 @@
 
 package import RunVocabulary
 
-/// One way in which facts about a node are found out, and what counts as healthy there.
+/// One monitor of a node: a probe and a health rule.
 package struct NodeMonitor: Hashable, Sendable, Codable {
-    /// Tells it from the other monitors of its node; empty for the only one of a node that says nothing of monitors.
+    /// A name that is unique among the node's monitors.
+    ///
+    /// Empty for a node's implicit single monitor.
     package var name: String
     package var probe: ProbeSpecification
-    /// What must hold of `result` for the node to be up; without it the answer itself says it.
+    /// The condition on `result` for the node to be up, or `nil` for the probe's default rule.
     package var healthy: Expression?
-    /// How often it looks; as often as the configuration says for all nodes, if nothing.
+    /// The probe interval, or `nil` for the configured default.
     package var every: Milliseconds?
-    /// How long one of its looks may take.
+    /// The probe timeout.
     package var timeout: Milliseconds?
-    /// Whether the node may be up although this monitor cannot tell.
+    /// Whether the node can be up while this monitor's result is unknown.
     package var isOptional: Bool
 
     package init(
@@ -33,7 +35,7 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
         self.isOptional = isOptional
     }
 
-    /// What people call it: its name, else what it asks.
+    /// The display name: its own name, or else its probe kind.
     package var title: String {
         self.name.isEmpty ? self.probe.method : self.name
     }
@@ -49,14 +51,16 @@ package struct NodeMonitor: Hashable, Sendable, Codable {
 }
 
 extension ProbeSpecification {
-    /// The word for it in metrics and messages.
+    /// The probe kind's name in metrics and messages.
     package var method: String {
         if case .tcp = self { "socket" } else { self.descriptor.name }
     }
 }
 
 extension Node {
-    /// Every way in which it is watched; none, and nobody looks at it.
+    /// All monitors of the node.
+    ///
+    /// A node without any is not monitored.
     package var allMonitors: [NodeMonitor] {
         self.monitors ?? self.monitor.map { [NodeMonitor(probe: $0)] } ?? []
     }

@@ -31,10 +31,10 @@ package enum TargetCount: Hashable, Sendable, Codable {
 package struct Batch: Hashable, Sendable, Codable {
     /// How many targets at once; a share is at least one.
     package var size: TargetCount
-    /// The sizes of the first batches, before those of `size`; nothing when all are alike.
+    /// The sizes of the first batches, before `size` applies, or `nil` if all batches have the same size.
     package var ramp: [TargetCount]?
     package var pause: Milliseconds
-    /// How many targets may fail, counted over the whole step, before no further one is touched.
+    /// The number of failed targets that the whole step tolerates before it halts.
     package var maxFailures: TargetCount
 
     package init(
@@ -49,7 +49,9 @@ package struct Batch: Hashable, Sendable, Codable {
         self.maxFailures = maxFailures
     }
 
-    /// How many targets the batch of this number (from 0) has, of `total` in all; one at least.
+    /// Returns the size of a zero-based batch for `total` targets.
+    ///
+    /// It is at least 1.
     package func size(ofBatch number: Int, of total: Int) -> Int {
         let ramp = self.ramp ?? []
         return max(1, (ramp.indices.contains(number) ? ramp[number] : self.size).resolved(of: total))

@@ -13,7 +13,7 @@ package struct ChooseAction: Hashable, Sendable, Codable {
             self.next = next
         }
 
-        /// Why a run goes this way, when it does.
+        /// The reason to record when a run takes this branch.
         package var reason: String {
             "'\(self.when.text)' holds"
         }
@@ -26,7 +26,7 @@ package struct ChooseAction: Hashable, Sendable, Codable {
 
     package var branches: [Branch]
     package var otherwise: Destination
-    /// Where an unknown condition leads; without one, unknown is `otherwise`.
+    /// The destination for an unknown condition, which defaults to `otherwise`.
     package var ifUnknown: Destination?
 
     package init(branches: [Branch], otherwise: Destination, ifUnknown: Destination?) {
@@ -46,7 +46,7 @@ package struct ForEachAction: Hashable, Sendable, Codable {
     package var name: String
     package var elements: Expression
     package var body: RegionID
-    /// How many iterations at once.
+    /// The number of concurrent iterations.
     package var serial: TargetCount
     package var pause: Milliseconds
     package var stopAfterFailures: Int

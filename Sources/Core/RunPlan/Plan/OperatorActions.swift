@@ -3,7 +3,7 @@
 
 package import RunVocabulary
 
-/// Asks people.
+/// Requests approval.
 package struct ApproveAction: Hashable, Sendable, Codable {
     package enum Silence: String, Hashable, Sendable, Codable, CaseIterable {
         case refused = "refused"
@@ -15,7 +15,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     package var needed: Int
     package var timeout: Milliseconds
     package var onTimeout: Silence
-    /// Who is told that the gate is open.
+    /// The channels that are notified when the gate opens.
     package var channels: [String]
 
     package init(
@@ -44,7 +44,7 @@ package struct ApproveAction: Hashable, Sendable, Codable {
     }
 }
 
-/// Who may answer at a gate: everyone with a role, or one person.
+/// The users who may vote at a gate: everyone with a role, or one person.
 package enum Approver: Hashable, Sendable {
     case role(String)
     case person(PersonName)

@@ -3,9 +3,9 @@
 
 import RunVocabulary
 
-/// Reads the text of a parameter, from a default, from `--param` or from a label.
+/// Parses a parameter value from a default, a `--param` option or a label.
 package enum ParameterText {
-    /// Nothing when the text is no value of that kind.
+    /// Returns `nil` if the text is not a valid value of that kind.
     package static func fact(_ text: String, of kind: PlanParameter.Kind) -> Fact? {
         switch kind {
         case .string: .string(text)
@@ -13,14 +13,14 @@ package enum ParameterText {
         case .bool: text == "true" ? .bool(true) : text == "false" ? .bool(false) : nil
         case .duration: Milliseconds(text: text).map { .span($0) }
         case .choice(let values): values.contains(text) ? .string(text) : nil
-        // It is given by saying where it is found.
+        // A secret is given by reference, never by value.
         case .secret: nil
         }
     }
 }
 
 extension PlanParameter.Kind {
-    /// What a value looks like, for a message.
+    /// An example value for messages.
     package var example: String {
         switch self {
         case .string: "text"

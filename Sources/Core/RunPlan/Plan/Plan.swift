@@ -3,16 +3,16 @@
 
 package import RunVocabulary
 
-/// A compiled runbook: the state machine that is drawn, proved, rehearsed and executed.
+/// A compiled runbook: the state machine that is drawn, verified, simulated and executed.
 ///
-/// A plan is a value without behaviour. Its states stand in regions: the main list of steps, the body of each `for_each`,
-/// the `on_failure` and the `finally` lists. A state says what is done and, for every outcome, what comes next in its own
-/// region; `next` never leaves a region, so a region is a machine by itself.
+/// A plan is plain data. Its states are grouped in regions, such as the main step list, each `for_each` body,
+/// `on_failure` and `finally`. A state has an action, and a successor in its own region for every outcome, so each
+/// region is a self-contained machine.
 ///
-/// Everything that decides what is done is in here, and nothing else: the digest of the canonical JSON is what a run is
-/// pinned to and what an approval is bound to.
+/// A plan contains exactly what determines a run's behaviour. Runs are pinned to the digest of its canonical JSON, and
+/// approvals are bound to it.
 package struct Plan: Hashable, Sendable, Codable {
-    /// Raised when older engines could not read or would misread a plan.
+    /// The plan format, which is incremented when older engines could not read a plan or would misread it.
     package static let formatVersion = 1
 
     package var format = Plan.formatVersion
@@ -20,31 +20,35 @@ package struct Plan: Hashable, Sendable, Codable {
     package var title: String
     package var severity: Severity
     package var owner: String?
-    /// Where the runbook was read from, for places in messages; no part of its meaning.
+    /// The path of the runbook, for positions in messages.
+    ///
+    /// It does not affect behaviour.
     package var source: String
     package var parameters: [PlanParameter] = []
-    /// What the configuration decides; nothing when it reads none.
+    /// The settings that the configuration supplies, or `nil` if the runbook has none.
     package var settings: [PlanSetting]?
-    /// The other clusters that its expressions name; nothing when there are none.
+    /// The other clusters that its expressions name, or `nil` if there are none.
     package var clusters: [PlanClusterName]?
     package var selections: [Selection] = []
     package var locks: [PlanLock] = []
     package var autonomy: Autonomy = .approve
-    /// Written for more than the panic threshold being down.
+    /// Whether the runbook is designed for failures above the panic threshold.
     package var isForMassFailure = false
-    /// How old facts may be when a guard is evaluated.
+    /// The maximum age of the facts that a guard may use.
     package var fresh = Milliseconds.seconds(10)
-    /// The longest the run may take in all.
+    /// The maximum duration of the whole run.
     package var deadline: Milliseconds?
     package var triggers: [PlanTrigger] = []
-    /// Triggers that are sent to us, and times; nothing when there are none.
+    /// The alert, webhook and cron triggers, or `nil` if there are none.
     package var alerts: [PlanAlert]?
     package var properties: [PlanProperty] = []
-    /// What its proof assumes; nothing when it says nothing of it.
+    /// The assumptions for verification, or `nil` if the runbook states none.
     package var assumptions: PlanAssumptions?
     package var regions: [PlanRegion]
     package var onFailure: RegionID?
-    /// Whether what happened is undone before `on_failure` is walked; nothing means no.
+    /// Whether completed actions are undone before `on_failure` runs.
+    ///
+    /// `nil` means `false`.
     package var undoesOnFailure: Bool?
     package var finally: RegionID?
 
@@ -153,7 +157,7 @@ package enum RegionRole: String, Hashable, Sendable, Codable {
     case finally = "finally"
 }
 
-/// A list of states that is entered at its first and left at its end.
+/// A list of states that is entered at its first state and exited at its end.
 package struct PlanRegion: Hashable, Sendable, Codable {
     package var id: RegionID
     package var role: RegionRole

@@ -6,7 +6,7 @@
 
 package import RunVocabulary
 
-/// What a state does, one case for each verb.
+/// The action of a state, with one case for each verb.
 package indirect enum PlanAction: Hashable, Sendable, Codable {
     case probe(ProbeAction)
     case wait(WaitAction)
@@ -91,10 +91,12 @@ package struct NamedExpression: Hashable, Sendable, Codable {
     }
 }
 
-/// Which nodes a step is about, and how many there must be.
+/// A step's target nodes and their expected number.
 package struct Targets: Hashable, Sendable, Codable {
     package var nodes: Expression
-    /// Any other number is refused, and none at all always is.
+    /// The allowed number of targets.
+    ///
+    /// Zero targets are always refused.
     package var expected: ClosedRange<Int>?
 
     package init(nodes: Expression, expected: ClosedRange<Int>? = nil) {

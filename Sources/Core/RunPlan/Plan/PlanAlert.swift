@@ -6,7 +6,7 @@
 
 package import RunVocabulary
 
-/// So often within a time.
+/// A number of occurrences within a time window.
 package struct PlanTimes: Hashable, Sendable, Codable {
     package var count: Int
     package var window: Milliseconds
@@ -22,11 +22,11 @@ package struct PlanTimes: Hashable, Sendable, Codable {
     }
 }
 
-/// What calls a trigger off that has come, if it comes soon enough.
+/// An inhibit rule: an alert or condition that cancels a fired trigger if it occurs soon enough.
 package struct PlanInhibitor: Hashable, Sendable, Codable {
     package enum Sign: Hashable, Sendable, Codable {
         case condition(Expression)
-        /// With the same value of the named labels as the alert that it calls off.
+        /// An alert that has the same values for the named labels as the alert that it inhibits.
         indirect case alert(PlanAlert, same: [String])
 
         private enum CodingKeys: String, CodingKey {
@@ -43,7 +43,7 @@ package struct PlanInhibitor: Hashable, Sendable, Codable {
     }
 
     package var sign: Sign
-    /// How long the runbook waits for it.
+    /// How long the trigger waits to be inhibited.
     package var within: Milliseconds
 
     package init(_ sign: Sign, within: Milliseconds) {
@@ -51,7 +51,7 @@ package struct PlanInhibitor: Hashable, Sendable, Codable {
         self.within = within
     }
 
-    /// As one would write it: `alert: KafkaBrokerUp`.
+    /// The rule in runbook syntax, such as `alert: KafkaBrokerUp`.
     package var text: String {
         switch self.sign {
         case .condition(let condition): condition.text
@@ -65,21 +65,23 @@ package struct PlanInhibitor: Hashable, Sendable, Codable {
     }
 }
 
-/// An alert or a webhook that starts the runbook when it is sent to us, or a time.
+/// An alert, webhook or cron trigger.
 package struct PlanAlert: Hashable, Sendable, Codable {
     package enum Kind: String, Hashable, Sendable, Codable {
         /// From Alertmanager, by the label `alertname`.
         case alert = "alert"
         /// Sent to `/webhooks/NAME`.
         case webhook = "webhook"
-        /// By the clock: the name is the time in the five fields of cron, and the label `timezone` says whose clock.
+        /// A schedule.
+        ///
+        /// The name is the five-field cron expression, and the label `timezone` gives its zone.
         case cron = "cron"
     }
 
-    /// What becomes of a time that came while nobody watched.
+    /// The policy for occurrences that were missed while the daemon was not running.
     package enum CatchUp: String, Hashable, Sendable, Codable, CaseIterable {
         case skip = "skip"
-        /// However many there were.
+        /// Run once, however many were missed.
         case once = "once"
     }
 
@@ -102,13 +104,13 @@ package struct PlanAlert: Hashable, Sendable, Codable {
 
     package var kind: Kind
     package var name: String
-    /// Labels that it must have, each with its value.
+    /// The labels and values that an alert must have.
     package var labels: [Pair]
-    /// Which parameter takes the value of which label.
+    /// The mapping from labels to parameters.
     package var parameters: [Pair]
-    /// Of a time alone.
+    /// The catch-up policy, for cron triggers only.
     package var catchUp: CatchUp?
-    /// How often one that fits must have come, whatever else its labels say.
+    /// The required number of matching alerts, regardless of their other labels.
     package var times: PlanTimes?
     package var unless: PlanInhibitor?
     package var cooldown: Milliseconds?
@@ -122,12 +124,12 @@ package struct PlanAlert: Hashable, Sendable, Codable {
         self.parameters = parameters
     }
 
-    /// Whose clock says when it is time.
+    /// The time zone of a cron trigger.
     package var timezone: String {
         self.labels.first { $0.name == Self.timezoneLabel }?.value ?? "UTC"
     }
 
-    /// As one would write it: `alert: KafkaBrokerDown`.
+    /// The trigger in runbook syntax, such as `alert: KafkaBrokerDown`.
     package var text: String {
         "\(self.kind.rawValue): \(self.name)"
     }

@@ -3,20 +3,23 @@
 
 package import RunVocabulary
 
-/// What a runbook asks its proof to assume; what it does not say is the verifier's to choose.
+/// The assumptions for verifying a runbook.
 ///
-/// It decides nothing in a run. It is part of the plan as the properties are: who approves a runbook approves what was proved of it.
+/// The verifier chooses defaults for those that are absent.
+///
+/// They do not affect a run. Like the properties, they are part of the plan, so an approval also covers what was
+/// verified.
 package struct PlanAssumptions: Hashable, Sendable, Codable {
     package var faults: Int?
     package var lies: Int?
     package var crashes: Int?
     package var cancels: Int?
     package var approvals: [ApprovalAnswer]?
-    /// By selection: how many nodes it has.
+    /// The number of nodes of each selection.
     package var nodes: [String: Int]?
-    /// By selection: how its nodes may be when the run begins.
+    /// The possible initial states of each selection's nodes.
     package var begin: [String: [NodeInitialState]]?
-    /// What programs may print and servers answer, besides nothing.
+    /// The possible command outputs and response bodies, besides empty ones.
     package var prints: [String]?
 
     package init() {}

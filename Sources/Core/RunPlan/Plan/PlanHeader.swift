@@ -10,7 +10,9 @@ package struct PlanParameter: Hashable, Sendable, Codable {
         case bool
         case duration
         case choice(values: [String])
-        /// Known to nobody but who it is for: a run keeps where it is found, and not what it is.
+        /// A secret.
+        ///
+        /// A run stores only its reference, never its value.
         case secret
 
         private enum CodingKeys: String, CodingKey {
@@ -46,12 +48,14 @@ package struct PlanParameter: Hashable, Sendable, Codable {
     }
 }
 
-/// A named list of nodes: those of the inventory that fit every condition given.
+/// A named list of the inventory nodes that match all given conditions.
 package struct Selection: Hashable, Sendable, Codable {
     package var name: String
     package var role: String?
     package var datacenter: Template?
-    /// The names that stand there; those that a parameter tells are beside them.
+    /// The literal node names.
+    ///
+    /// Names from parameters are in `computedNodes`.
     package var nodes: [NodeName]?
     package var computedNodes: [Template]?
 

@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A value that belongs to a site rather than to a run: the configuration gives it, else the runbook's default holds.
+/// A site-specific value, which comes from the configuration or else from the runbook's default.
 ///
-/// The value stands in the plan, so that whoever agrees to the plan agrees to it, and a run keeps it whatever becomes of the configuration.
+/// The value is stored in the plan, so approvals cover it and later configuration changes do not affect a run.
 package struct PlanSetting: Hashable, Sendable, Codable {
     package var name: String
     package var kind: PlanParameter.Kind
@@ -26,7 +26,7 @@ package struct PlanSetting: Hashable, Sendable, Codable {
 }
 
 extension Plan {
-    /// A setting of the plan, and the text that is no value of it.
+    /// A setting with an invalid configured value.
     package struct InvalidSetting: Hashable, Sendable {
         package let runbook: String
         package let setting: PlanSetting
@@ -44,11 +44,11 @@ extension Plan {
         return all
     }
 
-    /// Puts in the values that the configuration gives, by name, here and in the runbooks that are called.
+    /// Applies the configured values by name, in this runbook and in those that it calls.
     ///
-    /// What is not given keeps its value, and so does what is given a text that is no value of it.
+    /// A setting without a valid configured value keeps its current one.
     ///
-    /// - Returns: each of those, once for each runbook.
+    /// - Returns: The settings with invalid values, once for each runbook.
     package mutating func settle(_ given: [String: String]) -> [InvalidSetting] {
         guard !given.isEmpty else {
             return []
@@ -68,7 +68,7 @@ extension Plan {
         return misfits
     }
 
-    /// Takes the settings of another plan, as far as they mean the same here.
+    /// Copies the compatible settings of another plan.
     package mutating func settle(as other: Plan) {
         var values: [String: String] = [:]
         for (_, setting) in other.allSettings {

@@ -3,25 +3,29 @@
 
 package import RunVocabulary
 
-/// One step: what is done, under which guards and bounds, and where each outcome leads.
+/// One step: its action, guards, limits and routes.
 package struct PlanState: Hashable, Sendable, Codable {
     package var step: StepName
     package var title: String?
     package var place: Place
     package var action: PlanAction
-    /// Skip unless this holds; unknown refuses.
+    /// The step is skipped if this is false, and refused if it is unknown.
     package var when: Expression?
-    /// Refuse unless this holds; evaluated before each target, immediately before the act, on fresh facts.
+    /// The step is refused unless this is true.
+    ///
+    /// It is evaluated with fresh facts immediately before the action on each target.
     package var require: Expression?
     package var retry: Retry?
     package var deadline: Milliseconds?
-    /// The timeout of its action, where only the parameters or earlier steps tell it; it takes the place of the action's own.
+    /// A timeout computed from parameters or earlier steps, which overrides the action's own.
     package var timeout: Expression?
-    /// The pause between the iterations of its loop, likewise.
+    /// A computed pause between the iterations of its loop.
     package var pause: Expression?
-    /// What undoes it; walked only when the runbook fails and says that it undoes.
+    /// The step's undo, which runs only if the runbook fails and has undo enabled.
     package var undo: RegionID?
-    /// How often the state may be entered in one run of its region; a jump back needs more than one.
+    /// The maximum number of visits in one pass through its region.
+    ///
+    /// A backward jump needs more than one.
     package var maxVisits = 1
     package var routes: Routes
 
@@ -49,10 +53,10 @@ package struct PlanState: Hashable, Sendable, Codable {
     }
 }
 
-/// Where each outcome of a state leads.
+/// The destination of each outcome of a state.
 ///
-/// `skipped` goes where `succeeded` goes. `cancelled` is no route: it ends the run. A missing `inDoubt` means that the run
-/// waits for a person instead of going on.
+/// `skipped` follows the route of `succeeded`. `cancelled` has no route, because it ends the run. Without `inDoubt`,
+/// the run waits for an operator.
 package struct Routes: Hashable, Sendable, Codable {
     package var succeeded: Destination
     package var failed: Destination
@@ -146,7 +150,7 @@ package struct Retry: Hashable, Sendable, Codable {
         case exponential = "exponential"
     }
 
-    /// How many times in all, the first one included.
+    /// The total number of attempts, including the first.
     package var attempts: Int
     package var backoff: Backoff
     package var initial: Milliseconds

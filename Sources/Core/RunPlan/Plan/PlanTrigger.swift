@@ -6,9 +6,9 @@ package import RunVocabulary
 package struct PlanTrigger: Hashable, Sendable, Codable {
     package var condition: Expression
     package var holdsFor: Milliseconds
-    /// What the run is given, worked out from what the condition sees; nothing where it gives none.
+    /// The parameters for the run, computed from the condition's facts, or `nil` if there are none.
     package var parameters: [NamedExpression]?
-    /// How often it must have come to hold before it starts anything; once, if nothing.
+    /// The number of times that the condition must become true before it starts a run, or `nil` for once.
     package var times: PlanTimes?
     package var unless: PlanInhibitor?
     package var cooldown: Milliseconds?
@@ -20,7 +20,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
         self.holdsFor = holdsFor
     }
 
-    /// All that it works out from the nodes.
+    /// The condition and the parameter expressions.
     package var expressions: [Expression] {
         [self.condition] + (self.parameters ?? []).map(\.value)
     }
@@ -38,7 +38,7 @@ package struct PlanTrigger: Hashable, Sendable, Codable {
 }
 
 extension Plan {
-    /// The first parameter that would have no value if the runbook started by itself.
+    /// The first parameter that would have no value in a triggered run.
     package var parameterWithoutGiver: PlanParameter? {
         self.parameters.first { $0.kind == .secret || $0.defaultValue == nil && !self.everyTriggerGives($0.name) }
     }

@@ -3,9 +3,9 @@
 
 package import RunVocabulary
 
-/// One look at each target.
+/// Probes each target once.
 package struct ProbeAction: Hashable, Sendable, Codable {
-    /// Without targets the engine itself asks once, as `http` with a `url` does.
+    /// The targets, or `nil` if the engine itself probes once, as for `http` with a `url`.
     package var targets: Targets?
     package var probe: ProbeSpecification
     package var timeout: Milliseconds
@@ -23,13 +23,13 @@ package struct ProbeAction: Hashable, Sendable, Codable {
     }
 }
 
-/// Looks again and again until something holds.
+/// Probes repeatedly until a condition is true.
 package struct WaitAction: Hashable, Sendable, Codable {
     package var targets: Targets?
     package var probe: ProbeSpecification
     package var until: Expression
     package var every: Milliseconds
-    /// How many times in a row it must hold.
+    /// The number of consecutive probes for which the condition must be true.
     package var consecutive: Int
     package var timeout: Milliseconds
 
@@ -59,7 +59,7 @@ package struct WaitAction: Hashable, Sendable, Codable {
     }
 }
 
-/// How one finds out whether an act happened: a probe, and what it must show.
+/// The check of whether an action took effect: a probe and a condition on its result.
 package struct Verify: Hashable, Sendable, Codable {
     package var probe: ProbeSpecification
     package var expect: Expression

@@ -6,7 +6,7 @@
 
 package import RunVocabulary
 
-/// Walks several lists of steps at the same time.
+/// Runs several step lists concurrently.
 package struct ParallelAction: Hashable, Sendable, Codable {
     package struct Branch: Hashable, Sendable, Codable {
         package var name: String
@@ -46,7 +46,7 @@ package struct ParallelAction: Hashable, Sendable, Codable {
         private enum NumberCodingKeys: String, CodingKey { case _0 = "_0" }
     }
 
-    /// In the order of the file.
+    /// The branches in file order.
     package var branches: [Branch]
     package var join: Join
 
@@ -61,11 +61,11 @@ package struct ParallelAction: Hashable, Sendable, Codable {
     }
 }
 
-/// The lists of one runbook: the main one, and those at its end.
+/// The regions of one runbook: its main list, `on_failure` and `finally`.
 package struct RunbookRegions: Hashable, Sendable, Codable {
     package var main: RegionID
     package var onFailure: RegionID?
-    /// Whether what happened is undone before `on_failure` is walked.
+    /// Whether completed actions are undone before `on_failure` runs.
     package var undoes: Bool
     package var finally: RegionID?
     package var deadline: Milliseconds?
@@ -93,19 +93,19 @@ package struct RunbookRegions: Hashable, Sendable, Codable {
     }
 }
 
-/// Another runbook, walked as one step of this one.
+/// Runs another runbook as one step.
 ///
-/// It is compiled into the plan of the runbook that calls it, so that a run is pinned to both.
+/// The called runbook is compiled into its caller's plan, so a run is pinned to both.
 package struct CallAction: Hashable, Sendable, Codable {
     package var runbook: String
-    /// What is given to it, each value in the words of the caller.
+    /// The arguments, as expressions in the caller's scope.
     package var arguments: [NamedExpression]
-    /// What it declares.
+    /// The parameters that the called runbook declares.
     package var parameters: [PlanParameter]
-    /// What the configuration decides in it; nothing when it reads none.
+    /// The called runbook's settings, or `nil` if it has none.
     package var settings: [PlanSetting]?
     package var selections: [Selection]
-    /// How old a fact may be in there.
+    /// The maximum age of facts in the called runbook.
     package var fresh: Milliseconds
     package var regions: RunbookRegions
 
@@ -139,7 +139,7 @@ package struct CallAction: Hashable, Sendable, Codable {
 }
 
 extension PlanAction {
-    /// The lists of steps inside it, in the order of the file.
+    /// The nested step lists, in file order.
     package var regions: [RegionID] {
         switch self {
         case .forEach(let action): [action.body]
@@ -152,7 +152,7 @@ extension PlanAction {
 }
 
 extension PlanState {
-    /// Where it goes on if nothing goes wrong.
+    /// The possible destinations on success.
     package var nextOnSuccess: [Destination] {
         switch self.action {
         case .choose(let action): action.branches.map(\.next) + [action.otherwise]
@@ -162,7 +162,7 @@ extension PlanState {
         }
     }
 
-    /// The lists of steps inside it, that of its undo last.
+    /// The nested step lists, with the undo last.
     package var regions: [RegionID] {
         self.action.regions + (self.undo.map { [$0] } ?? [])
     }
@@ -186,7 +186,7 @@ extension Plan {
         self.states.contains { $0.state.step == step && self.holds(in: $0.state) { $0.action.acting != nil } }
     }
 
-    /// Whether it is so of the state, or of one inside it.
+    /// Whether the predicate is true for the state or for any nested state.
     package func holds(in state: PlanState, _ isSo: (PlanState) -> Bool) -> Bool {
         isSo(state) || state.action.regions.contains { self[$0].states.contains { self.holds(in: $0, isSo) } }
     }

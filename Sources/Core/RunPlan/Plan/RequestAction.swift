@@ -9,13 +9,15 @@ package struct RequestAction: Hashable, Sendable, Codable {
     package var url: Template
     package var headers: [NamedTemplate]
     package var body: Template?
-    /// What its step says that it does.
+    /// The effect that the step declares.
     package var effect: EffectClass
-    /// What the request is known to do, where that is more.
+    /// The effect that the request is known to have, if it is stronger than the declared one.
     package var knownEffect: EffectClass?
-    /// The statuses that mean that it was done.
+    /// The statuses that mean success.
     package var expected: [ClosedRange<Int>]
-    /// *Guarded*: the same `Idempotency-Key` makes the other side do it at most once, however often it is sent.
+    /// The repeat policy.
+    ///
+    /// A guarded request carries an `Idempotency-Key`, so the server executes it at most once.
     package var repeating: RepeatPolicy
     /// Per attempt.
     package var timeout: Milliseconds
@@ -61,7 +63,7 @@ extension RequestAction {
     package var fullEffect: EffectClass { self.knownEffect ?? self.effect }
 }
 
-/// What commands and requests have in common: how an act is carried to its end.
+/// The execution settings that commands and requests share.
 package struct ActionSpecification: Hashable, Sendable {
     package var effect: EffectClass
     package var repeating: RepeatPolicy
@@ -70,7 +72,7 @@ package struct ActionSpecification: Hashable, Sendable {
 }
 
 extension PlanAction {
-    /// What an act does by the word of its step; nothing for a verb that does not act.
+    /// The declared effect, or `nil` for a verb without an action.
     package var effect: EffectClass? {
         switch self {
         case .run(let action): action.effect
@@ -79,7 +81,7 @@ extension PlanAction {
         }
     }
 
-    /// How the act is carried out; nothing for a verb that does not act.
+    /// The execution settings, or `nil` for a verb without an action.
     package var acting: ActionSpecification? {
         switch self {
         case .run(let action):

@@ -11,9 +11,9 @@ package struct RunAction: Hashable, Sendable, Codable {
     /// Without targets it runs on the engine's own machine (`local: true`).
     package var targets: Targets?
     package var command: CommandSpecification
-    /// What its step says that it does.
+    /// The effect that the step declares.
     package var effect: EffectClass
-    /// What its command is known to do, where that is more.
+    /// The effect that the command is known to have, if it is stronger than the declared one.
     package var knownEffect: EffectClass?
     package var repeating: RepeatPolicy
     /// Per target and attempt.
@@ -23,9 +23,9 @@ package struct RunAction: Hashable, Sendable, Codable {
     package var become: BecomeChoice?
     /// A command's variables; a script has its own.
     package var environment: [NamedTemplate]?
-    /// Where it runs, in place of the home folder.
+    /// The working directory, or `nil` for the home directory.
     package var directory: Template?
-    /// What it reads, in place of nothing.
+    /// The standard input, or `nil` for none.
     package var input: Template?
 
     package init(
@@ -63,7 +63,9 @@ package struct RunAction: Hashable, Sendable, Codable {
 }
 
 extension RunAction {
-    /// What everybody goes by who guards, proves or counts: a word in a runbook makes no command milder than it is.
+    /// The effect that guard rails, verification and limits use.
+    ///
+    /// A runbook cannot declare a command milder than it is known to be.
     package var fullEffect: EffectClass { self.knownEffect ?? self.effect }
 }
 

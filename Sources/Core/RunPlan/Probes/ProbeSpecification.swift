@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// What is looked at.
+/// The kind and arguments of a probe.
 ///
-/// Ports are names of the node's ports (`client`, `broker`, `admin`) or numbers as text.
+/// A port is the name of one of the node's ports (`client`, `broker`, `admin`) or a number as text.
 package indirect enum ProbeSpecification: Hashable, Sendable {
     case tcp(port: String)
     case http(HTTPProbeSpec)
@@ -25,7 +25,7 @@ package indirect enum ProbeSpecification: Hashable, Sendable {
         }
     }
 
-    /// The port of each target that it asks by name or number, where it says one.
+    /// The name or number of the target port, if the probe specifies one.
     package var port: String? {
         switch self {
         case .tcp(let port): port
@@ -35,7 +35,7 @@ package indirect enum ProbeSpecification: Hashable, Sendable {
         }
     }
 
-    /// Whether the engine itself can ask it, as it names what it asks.
+    /// Whether the probe names its own destination, so that it needs no targets.
     package var needsNoTargets: Bool {
         switch self {
         case .http(let question): question.url != nil
@@ -46,7 +46,7 @@ package indirect enum ProbeSpecification: Hashable, Sendable {
 }
 
 package struct HTTPProbeSpec: Hashable, Sendable, Codable {
-    /// A whole address, or nothing when `port` and `path` say it for each target.
+    /// A complete URL, or `nil` if `port` and `path` define one for each target.
     package var url: Template?
     package var port: String?
     package var path: Template?
@@ -76,7 +76,7 @@ package enum KafkaProbeSpec: String, Hashable, Sendable, Codable, CaseIterable {
     case metadata = "metadata"
     case replication = "replication"
     case lag = "lag"
-    /// The quorum of controllers, where ZooKeeper does not elect them.
+    /// The KRaft quorum.
     case quorum = "quorum"
     /// The partitions whose `min.insync.replicas` is all of their replicas.
     case minISR = "min_isr"

@@ -6,7 +6,7 @@ import RunPlan
 import RunbookLanguage
 import RunbookSource
 
-/// Triggers that are sent to us, and times.
+/// Compiles alert, webhook and cron triggers.
 extension RunbookCompiler {
     mutating func alert(_ syntax: AlertSyntax) -> PlanAlert {
         for pair in syntax.parameters {

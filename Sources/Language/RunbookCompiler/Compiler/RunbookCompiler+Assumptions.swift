@@ -6,7 +6,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What a proof assumes must be of this runbook, and must be able to be so.
+/// Compiles `assume:`, and checks that the assumptions refer to this runbook and are satisfiable.
 extension RunbookCompiler {
     mutating func assumptions(_ syntax: AssumptionsSyntax) -> PlanAssumptions {
         var assumptions = PlanAssumptions()

@@ -27,7 +27,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// What every system takes for a user's name, and no option of anything.
+    /// Whether the name is a portable user name that cannot be mistaken for an option.
     private static func isUserName(_ name: String) -> Bool {
         guard let first = name.utf8.first, first != UInt8(ascii: "-"), name.utf8.count <= 64 else {
             return false

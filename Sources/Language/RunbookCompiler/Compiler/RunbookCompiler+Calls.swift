@@ -7,17 +7,21 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Runbooks that call others: the called one is compiled into the same plan.
+/// Compiles `call` steps.
+///
+/// The called runbook becomes part of the same plan.
 extension RunbookCompiler {
-    /// How many runbooks may stand inside each other.
+    /// The maximum depth of nested calls.
     static let callDepthLimit = 8
-    /// How many lists of steps a plan may have: each call brings all those of the runbook it names.
+    /// The maximum number of regions in a plan.
+    ///
+    /// Each call adds all regions of the called runbook.
     static let regionLimit = 20_000
 
     mutating func call(_ syntax: CallSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         var arguments: [(name: Spanned<String>, expression: Expression, type: CELType)] = []
         for argument in syntax.arguments {
-            // A secret may be handed on to a secret, which is checked once the other runbook is known.
+            // A secret may be passed to a secret parameter, which is checked once the called runbook is known.
             self.isSending = true
             defer { self.isSending = false }
             if let value = argument.value, let typed = self.typedExpression(value, in: scope.types) {
@@ -51,7 +55,9 @@ extension RunbookCompiler {
         var calledLocks: [PlanLock]
     }
 
-    /// Compiles the runbook into the regions of this one; its mistakes are reported once, however often it is called.
+    /// Compiles a called runbook into this plan's regions.
+    ///
+    /// Its errors are reported once, however often it is called.
     private mutating func compileCalled(_ name: Spanned<String>) -> Called? {
         let path = RunbookLoader.path(of: name.value, from: self.path)
         if self.callers.contains(path) {
@@ -79,7 +85,7 @@ extension RunbookCompiler {
         self.regions = inner.regions
         self.reportedFiles = inner.reportedFiles
         if isFirst {
-            // Its warnings are for those who check it.
+            // Its warnings are reported only when it is checked itself.
             self.diagnostics += (loaded.diagnostics + inner.diagnostics).filter { $0.severity == .error }
         }
         return Called(plan: plan, regions: regions, calledLocks: inner.calledLocks)
@@ -122,9 +128,9 @@ extension RunbookCompiler {
 }
 
 extension RunbookCompiler {
-    /// A secret goes where a secret is wanted, and nothing else does.
+    /// Checks that secrets, and only secrets, are passed to secret parameters.
     ///
-    /// - Returns: whether a secret has to do with it, so that its type says nothing.
+    /// - Returns: Whether a secret is involved, in which case the type check does not apply.
     private mutating func checkSecrecy(
         of argument: Spanned<String>,
         _ parameter: PlanParameter,

@@ -6,9 +6,9 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What can be told from the arrows alone: steps nobody reaches, jumps that never end, acts on facts that may be unknown.
+/// Checks the control flow for unreachable steps, unbounded loops and actions on possibly unknown facts.
 extension RunbookCompiler {
-    /// Gives each step a bound that is walked again because of another step's `max_visits`.
+    /// Checks a region's flow, and sets the visit bound of each step that another step's `max_visits` repeats.
     mutating func checkFlow(_ states: inout [PlanState], _ steps: [StepSyntax], _ graph: StateGraph) {
         guard !states.isEmpty else {
             return
@@ -26,7 +26,7 @@ extension RunbookCompiler {
     }
 
     private mutating func reportUnreachable(_ steps: [StepSyntax], _ graph: StateGraph, _ reached: StateSet) {
-        // Where a step leads that could not be read, or that names a step like none there is, nobody knows.
+        // The flow is unknown if a step could not be parsed or jumps to an unknown step.
         guard !self.hasLostJump, !steps.contains(where: \.mayLeadAnywhere) else {
             return
         }
@@ -36,7 +36,7 @@ extension RunbookCompiler {
         }
         let twins = Self.twins(among: steps)
         for index in steps.indices.dropFirst() where !reached.contains(index) {
-            // One message for the first of a row: the others are unreachable because of it.
+            // Report only the first of consecutive unreachable steps, because it causes the others.
             let isFirst = reached.contains(index - 1) || !graph.leads(from: index - 1, to: index)
             if isFirst, !steps[index].name.value.isEmpty, !twins.contains(steps[index].name.value) {
                 self.report(.unreachableStep(steps[index].name.value, at: steps[index].name.span))
@@ -44,13 +44,15 @@ extension RunbookCompiler {
         }
     }
 
-    /// Names that several steps have, which has been reported: a jump to one of them means who knows which.
+    /// Returns the duplicate step names, which have already been reported.
+    ///
+    /// A jump to one of them is ambiguous.
     private static func twins(among steps: [StepSyntax]) -> Set<String> {
         var seen: Set<String> = []
         return Set(steps.lazy.map(\.name.value).filter { !seen.insert($0).inserted })
     }
 
-    /// Every cycle needs a step that says how often it may be visited; the others on it are visited that often because of it.
+    /// Checks that every cycle has a step with `max_visits`, and derives the bounds of the other steps on it.
     private mutating func boundLoops(
         _ states: inout [PlanState],
         _ steps: [StepSyntax],
@@ -78,8 +80,8 @@ extension RunbookCompiler {
                 )
             }
         }
-        // Between two visits of a step without a bound, one with a bound is visited: more often than all of those
-        // together and once more it cannot be.
+        // A bounded step lies between any two visits of an unbounded one, so the sum of the bounds plus one is an upper
+        // bound.
         let cycles = graph.cycles()
         var visits: [Int: Int] = [:]
         for (index, cycle) in cycles.enumerated() {
@@ -90,7 +92,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// Where `choose` can lead to an act, what to do when a condition cannot be told must be said.
+    /// Requires `if_unknown` on every `choose` that can lead to an action.
     private mutating func checkUnknowns(_ states: [PlanState], _ steps: [StepSyntax], _ graph: StateGraph) {
         let leading = graph.leading(to: states.indices.filter { self.acts(states[$0]) })
         for index in states.indices {
@@ -118,7 +120,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// An act that can lose data should stand behind a gate.
+    /// Warns about an action that can lose data and has no gate before it.
     mutating func warnOfUngatedDataLoss(_ plan: Plan) {
         guard self.mayEndangerData else {
             return
@@ -139,7 +141,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// Whether there is anything to look at closely.
+    /// Whether the action needs the data-loss check.
     static func mayEndangerData(_ action: PlanAction) -> Bool {
         switch action {
         case .run, .request: action.effect?.endangersData ?? false
@@ -163,7 +165,7 @@ extension RunbookCompiler {
                 states[index].action.effect?.endangersData ?? false ? [states[index].step] : []
             case .forEach, .parallel:
                 states[index].action.regions.flatMap { self.ungatedDangers(in: $0, plan) }
-            // The gates of the called runbook count; what it does without one, its caller must gate.
+            // The called runbook's own gates count. The caller must gate any remaining action.
             case .call(let action):
                 self.ungatedDangers(in: action.regions.main, plan).isEmpty ? [] : [states[index].step]
             case .probe, .wait, .approve, .notify, .choose, .set, .pause, .finish: []
@@ -173,10 +175,10 @@ extension RunbookCompiler {
 }
 
 extension PlanState {
-    /// Calls `body` with the states of its region that it can lead to, with some of them more than once.
+    /// Calls `body` with each successor state in its region, possibly with duplicates.
     func eachDestination(withSuccess: Bool = true, _ body: (Int) -> Void) {
         let isSkippable = self.when != nil
-        // Mostly all of them are one and the same.
+        // Usually all routes have the same destination.
         var last: Int?
         func add(_ destination: Destination?) {
             if case .state(let index)? = destination, last != index {
@@ -208,7 +210,7 @@ extension PlanState {
 }
 
 extension StepSyntax {
-    /// Whether a mistake, which has been reported, hides where the step leads.
+    /// Whether a reported error hides the step's destinations.
     fileprivate var mayLeadAnywhere: Bool {
         switch self.verb {
         case .invalid: true
@@ -217,7 +219,7 @@ extension StepSyntax {
         }
     }
 
-    /// Where the step names another one as what comes next.
+    /// Returns the position at which the step names `name` as a destination.
     func place(ofJumpTo name: String) -> SourceSpan? {
         var places = [self.next] + self.routes.map(\.step)
         if case .choose(let choose) = self.verb {
@@ -228,7 +230,9 @@ extension StepSyntax {
 }
 
 extension Plan {
-    /// Whether somebody has been asked where this step succeeded: a gate is passed by its grant alone, and one that `when` skips is none.
+    /// Whether this step's success implies an approval.
+    ///
+    /// A gate that `when` can skip does not.
     func isGate(_ state: PlanState) -> Bool {
         guard state.when == nil else {
             return false
@@ -240,7 +244,7 @@ extension Plan {
         }
     }
 
-    /// Whether a list of steps can come to a good end without passing a gate.
+    /// Whether a step list can succeed without passing a gate.
     private func canEndUnasked(_ region: RegionID) -> Bool {
         let states = self[region].states
         guard !states.isEmpty else {

@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Steps that hold lists of steps: `parallel`, and what undoes a step.
+/// Compiles `parallel` and `undo`.
 extension RunbookCompiler {
     mutating func parallel(_ syntax: ParallelSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         let branches = syntax.branches.map { branch in
@@ -31,7 +31,7 @@ extension RunbookCompiler {
         return .parallel(ParallelAction(branches: branches, join: join))
     }
 
-    /// The list with the one step that undoes this one.
+    /// Compiles the region that contains this step's undo.
     mutating func undo(of step: StepSyntax, _ scope: RegionScope) -> RegionID? {
         guard let key = step.undoKey else {
             return nil
@@ -39,7 +39,7 @@ extension RunbookCompiler {
         var implied: Expression?
         switch step.verb {
         case .run(let run):
-            // Where it happened is known when it comes to that; a local command happened here.
+            // The undo's targets are known only at run time. The undo of a local command is local.
             implied = run.targets == nil ? nil : Self.undone
         case .request, .call, .invalid: break
         case .probe, .wait, .approve, .notify, .choose, .parallel, .forEach, .set, .pause, .finish:

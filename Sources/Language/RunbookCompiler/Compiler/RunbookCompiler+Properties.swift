@@ -7,9 +7,11 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What `selfheal verify` is to prove.
+/// Compiles the properties that `selfheal verify` checks.
 extension RunbookCompiler {
-    /// What is said of several steps is proved of each pair.
+    /// Compiles a property.
+    ///
+    /// One that names several steps expands to one property for each pair.
     mutating func properties(_ syntax: PropertySyntax) -> [PlanProperty] {
         guard case .before(let first, let then) = syntax else {
             return self.property(syntax).map { [$0] } ?? []
@@ -60,7 +62,9 @@ extension RunbookCompiler {
         }
     }
 
-    /// Acts alone are held against these properties: of a step without any they say nothing, and nobody notices that it is the wrong one.
+    /// Warns about properties of a step without actions.
+    ///
+    /// They hold vacuously, which would hide a wrong step name.
     mutating func warnOfIdleProperties(_ plan: Plan) {
         for property in self.syntax.properties {
             let steps: [Spanned<String>] =

@@ -52,7 +52,9 @@ extension RunbookCompiler {
         }
     }
 
-    /// `domain:key=value`, the domain perhaps empty, which stands for the server's own.
+    /// Whether the text has the form `domain:key=value`.
+    ///
+    /// An empty domain means the server's default.
     private static func isObjectName(_ text: String) -> Bool {
         guard let colon = text.firstIndex(of: ":") else {
             return false

@@ -7,19 +7,19 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What the steps of one region are compiled with.
+/// The context for compiling the steps of one region.
 struct RegionScope {
     var types: TypeScope
     let indices: StepIndices
     let count: Int
     let role: RegionRole
-    /// What a command is about that names no targets: where the act happened that it undoes.
+    /// The default targets of an undo command: the nodes on which the undone action ran.
     var impliedTargets: Expression?
     /// The step being compiled.
     var current = 0
-    /// What the last `run` that was compiled runs.
+    /// The commands of the last compiled `run` step.
     var commands: [RuleRegion.Command] = []
-    /// What its own steps have set so far.
+    /// The variables that the region's own steps have set so far.
     var ownNames: Set<String> = []
 
     var following: Destination {
@@ -29,7 +29,7 @@ struct RegionScope {
 
 /// The index of each step of a region, by name.
 ///
-/// It is found out when the first step names another one: in most long runbooks none does.
+/// It is built when a step first names another, which most long runbooks never do.
 final class StepIndices {
     private let steps: [StepSyntax]
     private(set) lazy var byName = Dictionary(zip(self.steps.lazy.map(\.name.value), self.steps.indices)) { first, _ in
@@ -42,7 +42,9 @@ final class StepIndices {
 }
 
 extension RunbookCompiler {
-    /// Compiles a list of steps; the region keeps its number even while its loops take later ones.
+    /// Compiles a step list.
+    ///
+    /// The region's id is reserved before its nested regions get theirs.
     mutating func region(
         _ role: RegionRole,
         _ steps: [StepSyntax],
@@ -80,7 +82,9 @@ extension RunbookCompiler {
         return id
     }
 
-    /// What comes after the main steps can read what they left.
+    /// Returns the outer scope of a region.
+    ///
+    /// Regions that run after the main steps can read their results.
     private func outerScope(of role: RegionRole) -> TypeScope {
         var scope = self.environment.selectionsOnly
         switch role {
@@ -98,7 +102,7 @@ extension RunbookCompiler {
         var state = PlanState(
             step: StepName(step.name.value),
             place: Place(step.name.span),
-            // Nothing comes of a plan with a mistake; until then the step leads on as it would without it.
+            // A plan with errors is discarded, so use a placeholder that keeps the flow intact.
             action: action ?? .set(values: []),
             routes: self.routes(step, scope)
         )
@@ -107,7 +111,7 @@ extension RunbookCompiler {
         state.require = step.require.flatMap { self.expression($0, expecting: .bool, in: scope.types) }
         state.deadline = step.deadline?.value
         state.maxVisits = step.maxVisits?.value ?? 1
-        // A timeout that means nothing there is told as that alone.
+        // A timeout on a verb that has none gets only that diagnostic.
         if Self.canTimeOut(step.verb) {
             state.timeout = step.computedTimeout.flatMap { self.expression($0, expecting: .duration, in: scope.types) }
         }
@@ -132,7 +136,7 @@ extension RunbookCompiler {
     private mutating func routes(_ step: StepSyntax, _ scope: RegionScope) -> Routes {
         let next = step.next.map { self.destination($0, scope) } ?? scope.following
         guard !step.routes.isEmpty else {
-            // A mail that could not be delivered is recorded and must not keep the run from going on.
+            // A failed notification is recorded but must not stop the run.
             if case .notify = step.verb {
                 return Routes(succeeded: next, otherwise: next)
             }
@@ -161,13 +165,13 @@ extension RunbookCompiler {
         if let index = scope.indices.byName[step.value] {
             return .state(index)
         }
-        // Looking for the nearest name a thousand times would make a broken file slow.
+        // Searching for suggestions a thousand times would make a broken file slow to check.
         guard self.diagnostics.count < Self.diagnosticLimit else {
             self.hasLostJump = true
             return scope.following
         }
         let indices = scope.indices.byName
-        // In the order of the file, which takes no sorting.
+        // Use file order, which needs no sorting.
         var known = Array(repeating: "", count: (indices.values.max() ?? 0) + 1)
         for (name, index) in indices {
             known[index] = name
@@ -176,7 +180,7 @@ extension RunbookCompiler {
         let meant = DidYouMean.suggestion(for: step.value, among: known)
         let near = meant.flatMap { indices[$0] }
         let shown = Set(known.prefix(12) + [meant].compactMap { $0 }).sorted()
-        // A step without a name has been reported, and may be the one that is meant.
+        // A step without a name was already reported, and may be the intended one.
         if near != nil || indices[""] == nil {
             let isElsewhere = self.environment.steps.contains(step.value)
             self.report(
@@ -184,7 +188,7 @@ extension RunbookCompiler {
             )
         }
         self.hasLostJump = self.hasLostJump || near == nil
-        // What is probably meant is taken to be reached, so that one slip is one message.
+        // Treat the probable destination as reached, so that one typo gives one message.
         return near.flatMap { $0 > scope.current ? .state($0) : nil } ?? scope.following
     }
 
@@ -222,10 +226,12 @@ extension RunbookCompiler {
         return retry
     }
 
-    /// The most attempts of a command that is retried for a time.
+    /// The maximum number of attempts of a command that has only a time budget.
     private static let attemptLimit = 100
 
-    /// Keys that say something only beside certain verbs: silence would let an author believe in a guard that is not there.
+    /// Rejects keys that do not apply to the step's verb.
+    ///
+    /// Ignoring them would suggest a guard that does not exist.
     private mutating func checkKeys(_ step: StepSyntax) {
         if case .invalid = step.verb {
             return

@@ -8,7 +8,7 @@ import RunbookLanguage
 import RunbookSource
 
 extension RunbookCompiler {
-    /// The methods of HTTP that may be used, and whether each only reads by what HTTP promises.
+    /// The allowed HTTP methods, and whether HTTP defines each as read-only.
     private static let methods = [
         "GET": true, "HEAD": true, "POST": false, "PUT": false, "PATCH": false, "DELETE": false,
     ]
@@ -55,7 +55,9 @@ extension RunbookCompiler {
         return .request(action)
     }
 
-    /// A request leaves no receipt, so it is repeated only where its author knows that it may be.
+    /// Returns a request's repeat policy.
+    ///
+    /// A request has no receipt, so it is repeated only if the author allows it.
     private mutating func repeating(_ syntax: RequestSyntax, _ effect: EffectClass) -> RepeatPolicy {
         let hasKey = syntax.idempotencyKey?.value ?? false
         guard let written = syntax.repeating else {

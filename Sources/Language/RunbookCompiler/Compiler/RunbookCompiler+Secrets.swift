@@ -7,18 +7,19 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Where secret parameters may stand: in what is sent, and nowhere where something is shown, kept or decided.
+/// Restricts secret parameters to values that are sent, so that they are never shown, stored or used in decisions.
 extension RunbookCompiler {
-    /// A template of a script's `env`, or of a request's headers or body: `${{ parameters.NAME }}` of a secret is allowed.
+    /// Compiles a template of a script's `env`, or of a request's headers or body, where `${{ parameters.NAME }}` may
+    /// be a secret.
     mutating func sentTemplate(_ syntax: TemplateSyntax, in scope: TypeScope) -> Template? {
         self.isSending = true
         defer { self.isSending = false }
         return self.template(syntax, in: scope)
     }
 
-    /// Reports secrets in an expression where none may be.
+    /// Reports secrets in an expression that must not contain any.
     ///
-    /// `problems` are those that were found in it, and `span` tells the place of a range of its text.
+    /// `problems` are the expression's known problems, and `span` maps its text ranges to source positions.
     mutating func checkSecrets(
         _ cel: CELExpression,
         _ problems: [CELProblem],
@@ -28,7 +29,7 @@ extension RunbookCompiler {
             return
         }
         for reference in cel.referencedPaths where reference.root == "parameters" {
-            // `parameters['token']` is one mistake.
+            // `parameters['token']` has already been reported.
             if problems.contains(where: { $0.range == reference.ranges.first }) {
                 continue
             }
@@ -47,7 +48,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// What the parameters are that nobody may see.
+    /// Returns the names of the secret parameters.
     static func secretNames(of syntax: RunbookSyntax) -> Set<String> {
         Set(syntax.parameters.filter { $0.kind?.value == .secret }.map(\.name.value))
     }
@@ -63,7 +64,9 @@ extension CELReference {
 }
 
 extension Diagnostic {
-    /// `isSent` says that it stands where it may be sent, and that something is done to it there.
+    /// Reports a misused secret.
+    ///
+    /// `isSent` means that it is in an allowed place, but is transformed there.
     static func secretShown(_ name: String, isSent: Bool = false, at span: SourceSpan) -> Self {
         let places = "'env' and 'stdin' of a command and in 'headers' and 'body' of a request"
         return Self(

@@ -7,12 +7,12 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What a runbook leaves to the configuration: its settings, and what is known of other clusters.
+/// Compiles the values that come from the configuration: settings and other clusters.
 extension RunbookCompiler {
-    /// Nothing when there are none, so that plans without any keep their digests.
+    /// Returns `nil` if there are no settings, so that such plans keep their digests.
     mutating func settings() -> [PlanSetting]? {
         let settings = self.syntax.settings.compactMap { syntax -> PlanSetting? in
-            // That it cannot be a secret has been reported.
+            // A secret setting has already been reported.
             guard syntax.kind?.value != .secret, let parameter = self.parameter(syntax, "setting"),
                 let value = parameter.defaultValue
             else {
@@ -28,7 +28,7 @@ extension RunbookCompiler {
         return settings.isEmpty ? nil : settings
     }
 
-    /// Keeps in mind which parameters, settings, steps and clusters an expression names.
+    /// Records the parameters, settings, steps and clusters that an expression names.
     mutating func noteNames(_ expression: CELExpression, in span: SourceSpan) {
         self.parameterUse.note(expression)
         self.settingUse.note(expression)
@@ -45,7 +45,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// Who gives a setting its value expects it to do something.
+    /// Warns about settings that no expression reads, because users expect them to have an effect.
     mutating func warnOfUnusedSettings() {
         for setting in self.syntax.settings where !self.settingUse.isRead(setting.name.value) {
             self.report(.unread("setting", setting.name, Diagnostic.Code(130)))

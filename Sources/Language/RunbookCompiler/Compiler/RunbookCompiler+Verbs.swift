@@ -8,7 +8,7 @@ import RunbookLanguage
 import RunbookSource
 
 extension RunbookCompiler {
-    /// What a verb becomes; nothing when it is wrong, which has been reported.
+    /// Compiles a step's verb, or returns `nil` after reporting an error.
     mutating func action(_ step: StepSyntax, _ scope: inout RegionScope) -> PlanAction? {
         switch step.verb {
         case .probe(let syntax): self.probe(syntax, step, scope)
@@ -28,7 +28,7 @@ extension RunbookCompiler {
         }
     }
 
-    // MARK: Looking
+    // MARK: Probes
 
     private mutating func probe(_ syntax: ProbeSyntax, _ step: StepSyntax, _ scope: RegionScope) -> PlanAction? {
         let targets = syntax.targets.flatMap { self.targets($0, scope) }
@@ -78,7 +78,7 @@ extension RunbookCompiler {
 
     private static let nodes = CELType.list(.record(ResultTypes.node))
 
-    /// The targets sorted by `order`, so that they are resolved, and their facts looked at, like any other list of targets.
+    /// Wraps the targets in a sort by `order`, so that they are resolved and refreshed like any other target list.
     private mutating func ordered(_ targets: Targets, by order: ExpressionSyntax?, _ scope: RegionScope) -> Targets? {
         guard let order else {
             return targets
@@ -92,7 +92,7 @@ extension RunbookCompiler {
         }
         let (_, problems) = sorted.check(in: scope.types.environment(for: sorted), expecting: nil)
         if !problems.isEmpty {
-            // Both halves have been checked: what is wrong is that they do not go together.
+            // Both parts have been checked separately, so only their combination is wrong.
             if type != .error {
                 self.report(.orderByWhatHasNone(type, at: order.span))
             }
@@ -143,7 +143,7 @@ extension RunbookCompiler {
         }
     }
 
-    // MARK: Acting
+    // MARK: Actions
 
     private mutating func run(_ syntax: RunSyntax, _ step: StepSyntax, _ scope: inout RegionScope) -> PlanAction? {
         let implied = scope.impliedTargets.map { Targets(nodes: $0) }
@@ -234,7 +234,9 @@ extension RunbookCompiler {
         return declared.value
     }
 
-    /// How a service is commanded is the inventory's business: elsewhere the values would go nowhere, silently.
+    /// Reports `env` on a service command.
+    ///
+    /// The inventory defines that command, so the values would be silently ignored.
     private mutating func checkEnvironmentIsRead(_ syntax: RunSyntax) {
         guard let first = syntax.environment.first else {
             return
@@ -281,7 +283,7 @@ extension RunbookCompiler {
         return Verify(probe: probe, expect: expect, every: syntax.every?.value ?? .seconds(1))
     }
 
-    // MARK: People
+    // MARK: Approvals and notifications
 
     private mutating func approve(_ syntax: ApproveSyntax, _ scope: RegionScope) -> PlanAction? {
         let message = syntax.message.flatMap { self.template($0, in: scope.types) }
@@ -360,7 +362,7 @@ extension RunbookCompiler {
             self.report(.missingOtherwise(at: syntax.span))
         }
         let otherwise = syntax.otherwise.map { self.destination($0, scope) }
-        // What could not be read may have been the 'if_unknown'.
+        // The unparsable part may have been the 'if_unknown'.
         let assumed: Destination? = syntax.isIncomplete ? scope.following : nil
         return .choose(
             ChooseAction(
@@ -371,7 +373,7 @@ extension RunbookCompiler {
         )
     }
 
-    /// Stands in for a condition with a mistake, so that where it leads to still counts as reached.
+    /// A placeholder for an invalid condition, so that its destination still counts as reachable.
     private static let never = CELExpression.parse("false").0.map { Expression($0, place: Place(line: 1, column: 1)) }
 
     private mutating func forEach(
@@ -389,8 +391,8 @@ extension RunbookCompiler {
                 self.report(.notAList(other, at: span))
             }
         }
-        // Without its name, every use of the element would look like a mistake, and with one that swallowed the line of
-        // 'in' as well.
+        // Without a valid name, every use of the loop variable would be reported too. A name may also have swallowed
+        // the 'in' line.
         guard let name = syntax.name?.value, syntax.elements != nil || Naming.isName(name) else {
             return nil
         }
@@ -419,7 +421,7 @@ extension RunbookCompiler {
             let typed = value.value.flatMap { self.typedExpression($0, in: scope.types) }
             let type = typed?.type ?? .error
             types[value.name.value] = type
-            // Which of two the later steps see may depend on a condition.
+            // Which of the two values later steps see could depend on a condition.
             let isTaken =
                 TypeEnvironment.reservedNames.contains(value.name.value)
                 || self.syntax.selections.contains { $0.name.value == value.name.value }
@@ -440,7 +442,7 @@ extension RunbookCompiler {
         return .set(values: named)
     }
 
-    /// Whether a loop or a branch sees a name that is set outside of it.
+    /// Whether setting this name in a loop or branch would shadow an outer variable.
     private func hides(_ name: String, in scope: RegionScope) -> Bool {
         (scope.role == .loop || scope.role == .branch) && scope.types.type(of: name) != nil
             && self.environment.steps.definitions[name, default: []].count > 1
@@ -448,7 +450,7 @@ extension RunbookCompiler {
 
     private mutating func pause(_ length: ExpressionSyntax, _ scope: RegionScope) -> PlanAction? {
         let expression = self.expression(length, expecting: .duration, in: scope.types)
-        // What depends on nothing is worked out now.
+        // Evaluate a constant expression now.
         if Milliseconds(text: length.text) == nil, let cel = expression?.cel, cel.freeNames.isEmpty,
             case .duration(let value)? = try? cel.evaluate(CELActivation()), value.nanoseconds <= 0
         {
@@ -475,7 +477,7 @@ extension CountSyntax {
 }
 
 extension String {
-    /// The UTF-8 offset at which `text` first stands in this one.
+    /// Returns the UTF-8 offset of the first occurrence of `text`.
     func offset(of text: String) -> Int? {
         let haystack = Array(self.utf8)
         let needle = Array(text.utf8)

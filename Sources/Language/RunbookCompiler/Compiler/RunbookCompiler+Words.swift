@@ -7,13 +7,13 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Texts that are right as texts and surely not what was meant.
+/// Warns about strings that are valid but almost certainly unintended.
 extension RunbookCompiler {
-    /// Warns of comparisons with a word that can never be there: `r.mode == 'laeder'`.
+    /// Warns about comparisons with an impossible value, such as `r.mode == 'laeder'`.
     ///
-    /// `span` tells the place of a range of the expression's text.
+    /// `span` maps the expression's text ranges to source positions.
     mutating func checkWords(_ cel: CELExpression, _ scope: TypeScope, _ span: (Range<Int>) -> SourceSpan) {
-        // Most expressions compare nothing with a text.
+        // Most expressions contain no string comparison.
         let text = cel.text
         guard text.holds("=") || text.holds(" in "), text.holds("'") || text.holds("\"") else {
             return
@@ -24,7 +24,7 @@ extension RunbookCompiler {
         }
     }
 
-    /// Warns of `{{ run.id }}` and `${ run.id }`, which go out as they stand.
+    /// Warns about `{{ run.id }}` and `${ run.id }`, which are not interpolated.
     mutating func checkBraces(_ syntax: TemplateSyntax) {
         guard syntax.text.utf8.contains(UInt8(ascii: "{")) else {
             return
@@ -35,7 +35,7 @@ extension RunbookCompiler {
             let isDoubled = bytes.dropFirst(open + 1).first == UInt8(ascii: "{")
             let hasDollar = open > 0 && bytes[open - 1] == UInt8(ascii: "$")
             position = open + (isDoubled ? 2 : 1)
-            // Both together are ours, and neither is nothing.
+            // Doubled braces with a dollar are a real expression, and a single brace without one is plain text.
             guard isDoubled != hasDollar, let close = bytes[position...].firstIndex(of: UInt8(ascii: "}")) else {
                 continue
             }
@@ -52,12 +52,12 @@ extension RunbookCompiler {
     }
 }
 
-/// The comparisons of an expression in which a field is held against a text.
+/// Finds the comparisons of a field with a string literal.
 private struct WordComparisons {
     struct Strange {
         let field: String
         let word: String
-        /// Of the word, without its quotes.
+        /// The range of the string, without its quotes.
         let range: Range<Int>
         let known: [String]
     }
@@ -66,7 +66,7 @@ private struct WordComparisons {
     private struct Local {
         let name: String
         let source: CELNode?
-        /// Whether it is each element of the source.
+        /// Whether it ranges over the elements of the source.
         let isElement: Bool
     }
 
@@ -129,13 +129,13 @@ private struct WordComparisons {
         else {
             return
         }
-        // Escapes and the like make it longer; then all of it is to blame.
+        // If escapes change the length, highlight the whole literal.
         let isPlain = word.range.count == text.utf8.count + 2
         let range = isPlain ? word.range.lowerBound + 1..<word.range.upperBound - 1 : word.range
         self.found.append(Strange(field: selection.field, word: text, range: range, known: known))
     }
 
-    /// What a field can be; nothing when it can be this text, or anything.
+    /// Returns a field's possible values, or `nil` if they include `text` or are unrestricted.
     private func words(of selection: CELSelection, besides text: String) -> [String]? {
         if case .global(let root) = selection.operand.kind, root == "parameters" || root == "settings" {
             let all = root == "settings" ? self.syntax.settings : self.syntax.parameters
@@ -151,7 +151,7 @@ private struct WordComparisons {
         return words.contains(text) ? nil : words
     }
 
-    /// What a called runbook may come out as, and no other step.
+    /// The outcomes that only a called runbook can have.
     private static let endsOfCalls = [RunOutcome.notNeeded, .escalated].map(\.rawValue)
 
     private func isCall(_ node: CELNode) -> Bool {
@@ -163,7 +163,9 @@ private struct WordComparisons {
         return true
     }
 
-    /// Asked for what looks wrong alone, because it takes another check.
+    /// Returns a node's type.
+    ///
+    /// It is called only for suspicious comparisons, because it needs another type check.
     private func type(of node: CELNode) -> CELType {
         var variables: [String: CELType] = [:]
         for local in self.locals {

@@ -7,10 +7,9 @@ import RunVocabulary
 package import RunbookLanguage
 package import RunbookSource
 
-/// Gives a syntax tree its meaning: resolves names, types expressions, checks the flow, and builds the plan.
+/// Compiles a syntax tree: resolves names, type-checks expressions, checks the flow and builds the plan.
 ///
-/// It reports everything it finds in one pass. A plan comes out only when nothing is wrong, because every part of a plan is meant to be
-/// executed; warnings do not hold it back.
+/// It reports all problems in one pass. It produces a plan only if there are no errors. Warnings do not prevent one.
 package struct RunbookCompiler {
     var syntax: RunbookSyntax
     var environment: TypeEnvironment
@@ -19,35 +18,34 @@ package struct RunbookCompiler {
     var parameterUse = NameUse("parameters")
     var settingUse = NameUse("settings")
     var stepUse = NameUse("steps")
-    /// Whether ``ProbeFieldRules`` have anything to look at.
+    /// Whether ``ProbeFieldRules`` has anything to check.
     var readsAskedField = false
     /// The other clusters that expressions name, in the order of their first mention.
     var clusterNames: [PlanClusterName] = []
-    /// What was found wrong with the text before.
+    /// The diagnostics from earlier phases.
     var earlier: [Diagnostic] = []
     let path: String
     let loader: RunbookLoader
     /// The files that are being compiled, this one last.
     var callers: [String]
-    /// The files whose mistakes have been reported.
+    /// The files whose errors have been reported.
     var reportedFiles: Set<String> = []
-    /// The parameters that nobody may see.
+    /// The names of the secret parameters.
     let secretNames: Set<String>
-    /// Whether what is being compiled is sent and never shown.
+    /// Whether the value being compiled is sent and never shown.
     var isSending = false
-    /// Whether a jump in the list of steps that is being compiled names a step like none there is, which has been reported.
+    /// Whether the current step list has a jump to an unknown step, which has been reported.
     var hasLostJump = false
-    /// Whether some step may lose data, so that the gates before it are looked at.
+    /// Whether any step may lose data, so that the gates must be checked.
     var mayEndangerData = false
-    /// Each list of steps that is this runbook's own, as the rules look at it.
+    /// The runbook's own step lists, for the lint rules.
     var lists: [RegionID: RuleRegion] = [:]
-    /// What the runbooks lock that are called.
     var calledLocks: [PlanLock] = []
-    /// What each step can see, when an editor wants to know.
+    /// The names in scope at each step, if an editor requested them.
     var names: NameScopes?
-    /// The expressions that were found right, so that what is written again in the same place is not checked again.
+    /// A cache of valid expressions, so that a repeated one in the same scope is not checked again.
     ///
-    /// What is written the same is one object, as long as there are not too many, and objects are told apart faster than texts.
+    /// Equal texts share one parsed object, up to a limit, and comparing identities is faster than comparing texts.
     private var checked: [CheckedExpression: (expression: CELExpression, type: CELType, reads: [String])] = [:]
 
     init(syntax: RunbookSyntax, path: String, loader: RunbookLoader) {
@@ -61,8 +59,8 @@ package struct RunbookCompiler {
 
     /// Compiles a runbook and those that it calls, which the loader finds.
     ///
-    /// Their mistakes are among the diagnostics, with the places in their files. Where something is wrong, earlier mistakes included, only such
-    /// advice is given as will still be right when that is mended.
+    /// The diagnostics include the called runbooks' errors, with positions in their own files. If there are errors,
+    /// including earlier ones, only warnings that will remain valid after the fix are given.
     static func compile(
         _ syntax: RunbookSyntax,
         path: String,
@@ -79,7 +77,9 @@ package struct RunbookCompiler {
         return (compiler.diagnostics.hasErrors ? nil : plan, compiler.diagnostics, compiler.names)
     }
 
-    /// What comes of a syntax tree alone; from a text it is ``CheckedRunbook`` that knows the way.
+    /// Compiles a syntax tree alone.
+    ///
+    /// To compile a text, use ``CheckedRunbook``.
     package static func compile(
         _ syntax: RunbookSyntax,
         path: String,
@@ -89,19 +89,19 @@ package struct RunbookCompiler {
         return (compiled.plan, compiled.diagnostics)
     }
 
-    /// A file with so many mistakes is not looked at for more of those that take long to explain.
+    /// The number of diagnostics after which expensive explanations are skipped.
     static let diagnosticLimit = 100
 
     mutating func report(_ diagnostic: Diagnostic) {
         self.diagnostics.append(diagnostic)
     }
 
-    /// Whether the value of a key in the step could not be read, which has been reported: it is then neither there nor missing.
+    /// Whether the key's value was already reported as unreadable, so that it counts as neither present nor missing.
     func isUnreadable(_ key: String, in step: StepSyntax) -> Bool {
         self.earlier.contains { step.span.contains($0.span) && $0.message.contains("'\(key)'") }
     }
 
-    /// The plan, and which of its lists are this runbook's own.
+    /// Builds the plan, and returns it with this runbook's own regions.
     mutating func plan(as role: RegionRole) -> (plan: Plan, regions: RunbookRegions) {
         self.checkNames()
         let syntax = self.syntax
@@ -151,9 +151,9 @@ package struct RunbookCompiler {
         return (plan, regions)
     }
 
-    /// What an expert would say, where nothing was said about the step yet.
+    /// Runs the lint rules on the steps that have no diagnostic yet.
     private mutating func advise(on plan: Plan) {
-        // A strange key and one that is given twice leave the steps as they are.
+        // An unknown or duplicate key does not change the steps.
         let errors = (self.earlier + self.diagnostics).filter {
             $0.severity == .error && ![13, 102].contains($0.code.number)
         }
@@ -174,9 +174,9 @@ package struct RunbookCompiler {
         self.diagnostics += errors.isEmpty ? rules.diagnostics() : rules.diagnostics(outside: errors)
     }
 
-    // MARK: Head
+    // MARK: Header
 
-    /// When a trigger fires, nobody is there to give a parameter.
+    /// Checks that every parameter has a value in a triggered run, where no operator can supply one.
     private mutating func checkParametersAreGiven(_ plan: Plan) {
         if let lacking = plan.parameterWithoutGiver,
             let name = self.syntax.parameters.first(where: { $0.name.value == lacking.name })?.name
@@ -323,7 +323,7 @@ package struct RunbookCompiler {
         return self.typedExpression(syntax, cel, expecting: type, in: scope).expression
     }
 
-    /// The expression and the type it turned out to have.
+    /// Compiles an expression and returns it with its inferred type.
     mutating func typedExpression(
         _ syntax: ExpressionSyntax,
         in scope: TypeScope
@@ -360,9 +360,9 @@ package struct RunbookCompiler {
             self.checkWords(cel, scope) { syntax.span(of: $0) }
         }
         let reads = FactReads.names(readBy: cel.root, among: scope.nodeNames(in: cel))
-        // What has a secret in it is said again where it stands again.
+        // Do not cache expressions if there are secrets, because each misuse must be reported.
         if self.diagnostics.count == before, self.secretNames.isEmpty, self.checked.count < Self.checkedLimit {
-            // Kept, so that no other expression gets its identity.
+            // Retain the expression, so that its identity is not reused.
             self.checked[memory] = (cel, found, reads)
         }
         return (Expression(cel, place: Place(syntax.span), reads: reads), found)
@@ -370,7 +370,7 @@ package struct RunbookCompiler {
 
     private static let checkedLimit = 4_096
 
-    /// Where nobody knows a function, it may have been meant to name a variable for what follows.
+    /// Whether an unknown name is a follow-up error of an unknown function, which may have been meant to bind it.
     private static func isEcho(_ problem: CELProblem, among problems: [CELProblem]) -> Bool {
         problem.kind == .unknownName
             && problems.contains { other in
@@ -404,7 +404,7 @@ package struct RunbookCompiler {
     }
 }
 
-/// An expression where it stands.
+/// The cache key of an expression in a scope.
 private struct CheckedExpression: Hashable {
     let expression: ObjectIdentifier
     /// The number of the ``TypeScope``.
@@ -412,7 +412,7 @@ private struct CheckedExpression: Hashable {
     let expected: ExpectedType?
 }
 
-/// What a key needs, told apart faster than types are.
+/// The type that a key requires, in a form that is faster to compare than a type.
 private enum ExpectedType: Hashable {
     case bool
     case duration

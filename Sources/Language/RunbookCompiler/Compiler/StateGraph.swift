@@ -3,27 +3,27 @@
 
 import RunPlan
 
-/// The arrows between the states of one region.
+/// The control-flow graph of one region.
 ///
-/// Every question is answered in time that grows with the arrows, because generated runbooks have ten thousand steps.
+/// Every query takes time linear in the number of edges, because generated runbooks have ten thousand steps.
 struct StateGraph {
-    /// The destinations of all states, those of one behind those of the one before.
+    /// The destinations of all states, concatenated in state order.
     private var destinations: [Int32] = []
-    /// Where those of each state begin.
+    /// The start of each state's destinations.
     private var starts: [Int32] = [0]
 
-    /// Whether some state leads to itself or to one before it, without which there is no cycle.
+    /// Whether any state leads to itself or to an earlier one, which every cycle requires.
     private(set) var jumpsBack = false
-    /// Whether some state chooses where it leads.
+    /// Whether any state is a `choose`.
     private(set) var hasChoice = false
 
-    /// A graph without states yet.
+    /// Creates an empty graph.
     init(capacity: Int = 0) {
         self.destinations.reserveCapacity(capacity + capacity / 4)
         self.starts.reserveCapacity(capacity + 1)
     }
 
-    /// Adds the next state with its arrows, without that of its success where it is not to be gone.
+    /// Adds the next state with its edges, optionally without its success edge.
     mutating func append(_ state: PlanState, withSuccess: Bool = true) {
         if case .choose = state.action {
             self.hasChoice = true
@@ -33,7 +33,7 @@ struct StateGraph {
         }
     }
 
-    /// Adds the next state with the arrows that it has in another graph of the same states.
+    /// Adds the next state with its edges from another graph of the same states.
     mutating func appendState(of other: StateGraph) {
         let state = self.count
         self.endState { graph in
@@ -41,7 +41,7 @@ struct StateGraph {
         }
     }
 
-    /// Puts the arrows that `body` adds in order, each once.
+    /// Sorts and deduplicates the edges that `body` adds.
     private mutating func endState(_ body: (inout StateGraph) -> Void) {
         let first = self.destinations.count
         let state = self.count
@@ -73,7 +73,7 @@ struct StateGraph {
         (0..<self.destinationCount(state)).contains { self.destination(state, $0) == destination }
     }
 
-    /// The states that can be come to from `start`, itself included.
+    /// Returns the states that are reachable from `start`, including itself.
     func reachable(from start: Int) -> StateSet {
         var reached = StateSet(count: self.count)
         var waiting = [start]
@@ -88,7 +88,7 @@ struct StateGraph {
         return reached
     }
 
-    /// The states from which one of `goals` can be come to, the goals included.
+    /// Returns the states that can reach one of `goals`, including the goals.
     func leading(to goals: [Int]) -> StateSet {
         var reversed = [[Int]](repeating: [], count: self.count)
         for index in 0..<self.count {
@@ -107,9 +107,9 @@ struct StateGraph {
         return found
     }
 
-    /// For every state the number of its cycle: two states share a number if each can be come to from the other.
+    /// Returns the number of each state's strongly connected component.
     ///
-    /// Tarjan's algorithm with a stack of its own, so that a long list of steps does not exhaust the thread's.
+    /// It uses Tarjan's algorithm with an explicit stack, so that a long step list cannot overflow the thread's stack.
     func cycles(leavingOut isLeftOut: (Int) -> Bool = { _ in false }) -> [Int] {
         var search = CycleSearch(count: self.count)
         for start in 0..<self.count where !isLeftOut(start) && !search.hasVisited(start) {
@@ -130,7 +130,7 @@ struct StateGraph {
     }
 }
 
-/// Some of the states of a region.
+/// A set of a region's states.
 struct StateSet {
     private var members: [Bool]
 
@@ -140,7 +140,7 @@ struct StateSet {
 
     func contains(_ state: Int) -> Bool { self.members[state] }
 
-    /// - Returns: whether it was no member before.
+    /// Inserts a state, and returns whether it was new.
     mutating func insert(_ state: Int) -> Bool {
         defer { self.members[state] = true }
         return !self.members[state]
@@ -169,7 +169,7 @@ private struct CycleSearch {
         self.isOpen = Array(repeating: false, count: count)
     }
 
-    /// The state under way and which of its arrows is next.
+    /// The current state and the index of its next edge.
     var top: (state: Int, next: Int)? {
         self.path.last
     }

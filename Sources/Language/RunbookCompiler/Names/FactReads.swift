@@ -4,14 +4,15 @@
 import CELExpressions
 import RunPlan
 
-/// Finds out whose observed facts an expression reads.
+/// Finds the node lists whose observed facts an expression reads.
 ///
-/// `size(ensemble)` needs no facts; `ensemble.filter(n, n.serving)` needs those of every node of `ensemble`. What an expression needs is
-/// observed before it decides something, so reading too little would decide on stale facts; where it is not clear, the answer is yes.
+/// `size(ensemble)` needs no facts, but `ensemble.filter(n, n.serving)` needs those of every node in `ensemble`. These
+/// facts are refreshed before a decision, so missing one would mean deciding on stale facts. Unclear cases therefore
+/// count as reads.
 struct FactReads {
     private let names: [String]
     private var read: Set<String> = []
-    /// What each macro variable in scope takes its elements from, innermost last.
+    /// The source lists of each macro variable in scope, innermost last.
     private var locals: [(name: String, sources: Set<String>)] = []
 
     /// The names among `names` whose facts `root` reads, sorted.
@@ -28,7 +29,7 @@ struct FactReads {
         self.names = names
     }
 
-    /// Walks a node and says which node lists its value is made of.
+    /// Visits a node and returns the node lists that its value comes from.
     private mutating func sources(of node: CELNode) -> Set<String> {
         switch node.kind {
         case .global(let name):

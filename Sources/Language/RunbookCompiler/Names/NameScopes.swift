@@ -7,9 +7,9 @@ import RunbookSource
 
 /// Which names an expression may use at each place of a runbook, for editors.
 package struct NameScopes {
-    /// Where an expression stands.
+    /// The position of an expression.
     package enum Place: Hashable, Sendable {
-        /// In the head of the runbook, before anything has happened.
+        /// In the runbook's header, before any step has run.
         case head
         /// In a step, under a key such as `until`.
         case step(String, key: String)
@@ -17,7 +17,7 @@ package struct NameScopes {
 
     private struct Step {
         let scope: TypeScope
-        /// What `wait` looks at, and what `verify` does.
+        /// The result types of the `wait` probe and of the `verify` probe.
         let result: ProbeResult?
         let verified: ProbeResult?
     }
@@ -41,7 +41,9 @@ package struct NameScopes {
         )
     }
 
-    /// All names and functions at a place; those of the head where nothing is known of the step.
+    /// Returns all names and functions in scope at a position.
+    ///
+    /// An unknown step gets those of the header.
     package func environment(at place: Place) -> CELEnvironment {
         self.scope(at: place).wholeEnvironment
     }

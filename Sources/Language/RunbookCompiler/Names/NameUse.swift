@@ -9,7 +9,7 @@ import RunbookSource
 struct NameUse {
     private let root: String
     private var read: Set<String> = []
-    /// Whether something reads them as a whole, or by a name that only the run knows.
+    /// Whether an expression reads them as a whole or by a computed name.
     private var readsAll = false
 
     init(_ root: String) {
@@ -32,7 +32,7 @@ struct NameUse {
 }
 
 extension RunbookCompiler {
-    /// Who sets a parameter expects it to do something.
+    /// Warns about parameters that no expression reads, because users expect them to have an effect.
     mutating func warnOfUnusedParameters() {
         for parameter in self.syntax.parameters where !self.parameterUse.isRead(parameter.name.value) {
             self.report(.unread("parameter", parameter.name, Diagnostic.Code(260)))

@@ -6,17 +6,17 @@ import RunPlan
 import RunbookLanguage
 import RunbookSource
 
-/// The names that the expressions of a runbook may use, and their types.
+/// The names that a runbook's expressions may use, and their types.
 ///
-/// A step's results have a type that follows from its verb, so all of them are known before the first expression is looked at.
+/// A step's result type follows from its verb, so all types are known before the first expression is checked.
 struct TypeEnvironment {
-    /// Names that mean something to the language itself.
+    /// The names that the language reserves.
     static let reservedNames = [
         "parameters", "settings", "steps", "run", "cluster", "clusters", "result", "results", "target",
         "undone",
     ]
 
-    /// Where expressions of the head stand: no step has happened yet.
+    /// The scope of the header's expressions, in which no step has run yet.
     let selectionsOnly: TypeScope
     let parametersOnly: TypeScope
     let steps: StepTypes
@@ -58,7 +58,7 @@ struct TypeEnvironment {
     }
 }
 
-/// A list of steps, as a place from which others can be seen.
+/// Identifies a step list, for deciding which steps are visible.
 enum StepList: Hashable {
     case main
     case loop(String)
@@ -67,20 +67,22 @@ enum StepList: Hashable {
     case finally
 }
 
-/// What is known of every step before anything is compiled; shared by all scopes.
+/// The types of all steps, collected before compilation and shared by all scopes.
 final class StepTypes {
-    /// The steps in the order of the file, those of a loop right behind it; of two with one name the first alone.
+    /// The steps in file order, with a loop's steps directly after it.
+    ///
+    /// Only the first of any duplicates is included.
     private var steps: [Known] = []
-    /// By name.
+    /// The step indices by name.
     private var places: [String: Int] = [:]
-    /// The lists in which a name is given again.
+    /// The other lists in which each name is repeated.
     private var others: [String: [StepList]] = [:]
-    /// Names that are given again, and where they were given first.
+    /// The duplicate names, each with the position of its first definition.
     private(set) var duplicates: [(name: Spanned<String>, first: SourceSpan)] = []
-    /// The names that loops and `set` give.
+    /// The variables that loops and `set` define.
     private(set) var ownNames: [Spanned<String>] = []
 
-    /// What `set` gives to each name.
+    /// The expressions that `set` assigns to each name.
     private(set) var definitions: [String: [ExpressionSyntax]] = [:]
 
     private struct Known {
@@ -88,11 +90,11 @@ final class StepTypes {
         let list: StepList
     }
 
-    /// The scopes that were made of others by ``TypeScope/with(_:)``.
+    /// A cache of the scopes derived with ``TypeScope/with(_:)``.
     fileprivate var derived: [Derivation: TypeScope] = [:]
 
     fileprivate struct Derivation: Hashable {
-        /// The number of the other.
+        /// The number of the parent scope.
         let scope: Int
         let extra: ExtraNames
     }
@@ -111,7 +113,7 @@ final class StepTypes {
         self.add(syntax.finally ?? [], in: .finally)
     }
 
-    /// In the order of the file.
+    /// The step names in file order.
     var names: [String] {
         self.steps.map(\.step.name.value)
     }
@@ -124,7 +126,8 @@ final class StepTypes {
         self.places[name].map { self.steps[$0].step }
     }
 
-    /// The names that nodes may come from: those in the expression, and the one all of whose nodes it has by way of variables and results.
+    /// Returns the names that an expression's nodes may come from: those that it mentions, and the selection that it
+    /// equals through variables and results.
     func origins(of expression: ExpressionSyntax?) -> Set<String> {
         var names = Set(expression?.cel?.freeNames ?? [])
         var next = expression?.cel?.root
@@ -145,10 +148,12 @@ final class StepTypes {
         return names
     }
 
-    /// How far that way is followed.
+    /// The maximum number of definitions to follow.
     private static let originLimit = 16
 
-    /// What a variable stands for that is set at one place; anything else stands for itself.
+    /// Resolves a variable with a single definition to its expression.
+    ///
+    /// Any other node is returned unchanged.
     func meaning(of node: CELNode) -> CELNode {
         guard case .global(let name) = node.kind, let given = self.definitions[name], given.count == 1 else {
             return node
@@ -156,7 +161,7 @@ final class StepTypes {
         return given[0].cel?.root ?? node
     }
 
-    /// Whether a step of this name begins before the other.
+    /// Whether the named step precedes `step` in the file.
     func stands(_ name: String, above step: StepSyntax) -> Bool {
         guard let place = self.places[name], let other = self.places[step.name.value] else {
             return false
@@ -164,7 +169,7 @@ final class StepTypes {
         return place < other
     }
 
-    /// The type of a step that can be seen from steps of one of these lists.
+    /// Returns the type of a step that is visible from one of these lists.
     func type(of name: String, from lists: [StepList]) -> CELRecordType? {
         guard let place = self.places[name] else {
             return nil
@@ -211,12 +216,14 @@ final class StepTypes {
     }
 }
 
-/// The names at one place of the runbook.
+/// The names in scope at one position of the runbook.
 ///
-/// A runbook may have ten thousand steps and as many expressions, so the environment of an expression holds only what that
-/// expression mentions; all names are looked at only to suggest one for a name that is wrong.
+/// A runbook may have ten thousand steps and expressions, so an expression's environment contains only the names that
+/// it mentions. The full set is used only for spelling suggestions.
 struct TypeScope {
-    /// Tells scopes apart: those with equal numbers have equal names and types.
+    /// Identifies the scope.
+    ///
+    /// Scopes with equal numbers have equal names and types.
     private(set) var number: Int
     private var variables: [String: CELType] = [:]
     private let steps: StepTypes
@@ -246,9 +253,9 @@ struct TypeScope {
         return scope
     }
 
-    /// The scope of a condition on what a probe found, or of what is done on one target.
+    /// Returns the scope extended with a probe's result or a command's target.
     ///
-    /// A long runbook asks for the same few of these again and again.
+    /// The result is cached, because a long runbook needs the same few scopes repeatedly.
     func with(_ extra: ExtraNames) -> TypeScope {
         let derivation = StepTypes.Derivation(scope: self.number, extra: extra)
         if let known = self.steps.derived[derivation] {
@@ -263,7 +270,7 @@ struct TypeScope {
         return scope
     }
 
-    /// The type of a name, where it is no step.
+    /// Returns the type of a name that is not a step.
     func type(of name: String) -> CELType? {
         self.variables[name]
     }
@@ -282,7 +289,7 @@ struct TypeScope {
         }
     }
 
-    /// What an expression may refer to here.
+    /// Returns the environment for checking an expression here.
     func environment(for expression: CELExpression) -> CELEnvironment {
         var variables: [String: CELType] = [:]
         var steps: [CELRecordType.Field] = []
@@ -311,7 +318,9 @@ struct TypeScope {
         self.steps.type(of: name, from: self.lists).map { .record($0) }
     }
 
-    /// Every name; costs as much as there are steps.
+    /// The environment with all names.
+    ///
+    /// Building it takes time proportional to the number of steps.
     var wholeEnvironment: CELEnvironment {
         var variables = self.variables
         if !self.lists.isEmpty {
@@ -322,15 +331,15 @@ struct TypeScope {
     }
 }
 
-/// Names that mean something in one place of a step.
+/// Names that exist only in one part of a step.
 enum ExtraNames: Hashable {
-    /// `target`: what a command is about.
+    /// `target`, the node that a command runs on.
     case target
     /// `result` and `results` of a probe.
     case result(ProbeResult)
 }
 
-/// What a probe finds on one target.
+/// The result type of a probe on one target.
 struct ProbeResult: Hashable {
     let descriptor: ProbeDescriptor?
 
@@ -341,7 +350,7 @@ struct ProbeResult: Hashable {
         self.descriptor.map { .record($0.resultType) } ?? .dyn
     }
 
-    /// What is left of a step with such a probe; there are as many of these types as there are probes, not as there are steps.
+    /// The record type of a step with this probe, shared by all such steps.
     var stepType: CELRecordType {
         Self.stepTypes[self] ?? ResultTypes.step(results: self.type, items: .dyn)
     }
@@ -363,7 +372,7 @@ extension StepSyntax {
         }
     }
 
-    /// What `steps.ID` is.
+    /// The type of `steps.ID`.
     var recordType: CELRecordType {
         switch self.verb {
         case .probe(let probe): probe.probe.result.stepType
@@ -381,7 +390,9 @@ extension StepSyntax {
 }
 
 extension ProbeKindSyntax? {
-    /// What one target's result is; anything, when the probe itself is wrong and has been reported.
+    /// The result type for one target.
+    ///
+    /// It accepts anything if the probe is invalid and has been reported.
     var result: ProbeResult {
         ProbeResult(descriptor: self?.descriptor)
     }
@@ -390,9 +401,9 @@ extension ProbeKindSyntax? {
 }
 
 extension RunbookSyntax {
-    /// The names of all steps in the order of the file, the steps of a loop right after the loop.
+    /// The names of all steps in file order, with a loop's steps directly after it.
     ///
-    /// Steps are large, so their names are collected instead of copies of them.
+    /// Steps are large, so only their names are collected.
     var stepNames: [Spanned<String>] {
         var names: [Spanned<String>] = []
         Self.visit(self.steps) { names.append($0.name) }

@@ -3,11 +3,12 @@
 
 import RunbookSource
 
-/// Unquoted values in brackets that a comma has cut: `{ in: all.filter(x, x.open), serial: 1 }` has three keys.
+/// Detects unquoted flow values that a comma has split, as in `{ in: all.filter(x, x.open), serial: 1 }`, which has
+/// three keys.
 ///
-/// Each part that is left of such a value is wrong in its own way, and together they are one mistake.
+/// Each fragment produces its own error, but together they are one mistake.
 enum CommaSplitValues {
-    /// The diagnostics with one for each such value in place of those inside it.
+    /// Replaces the diagnostics inside each split value with a single one.
     static func merged(_ diagnostics: [Diagnostic], in file: SourceFile) -> [Diagnostic] {
         var lines: Set<Int> = []
         var values: [SourceSpan] = []
@@ -18,7 +19,7 @@ enum CommaSplitValues {
             }
         }
         func value(around diagnostic: Diagnostic) -> SourceSpan? {
-            // What is no YAML may be noticed only behind it.
+            // A YAML error may be reported just after its cause.
             let offset = diagnostic.span.start.offset - (diagnostic.code.number < 100 ? 1 : 0)
             return values.first {
                 $0.path == diagnostic.span.path
@@ -58,7 +59,7 @@ enum CommaSplitValues {
         return found
     }
 
-    /// Where an unquoted value was meant to end, and whether a comma between its parentheses ends it before.
+    /// Returns the intended end of an unquoted value, and whether a comma inside its parentheses ends it earlier.
     private static func plainValue(_ text: ArraySlice<UInt8>) -> (end: Int, isCut: Bool) {
         var parentheses = 0
         var isCut = false

@@ -5,21 +5,21 @@ import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
-/// Finds what else is wrong with a text that is no YAML.
+/// Finds further errors in a file that is not valid YAML.
 ///
-/// YAML ends at its first mistake. The step or section in which that stands is taken out, and the rest is read: an author mends everything at once, and
-/// an editor does not lose all it has to say with each half-written line.
+/// The YAML parser stops at its first error. This type blanks out the step or section that contains it and parses the
+/// rest, so that an author can fix everything at once and an editor keeps its diagnostics while a line is half written.
 struct InvalidYAMLRecovery {
-    /// Longer texts are mended first, and no more mistakes of this kind are looked for: each takes another reading.
+    /// Limits on the file size and the number of YAML errors to recover from, because each needs another parse.
     private static let longest = 256 << 10
     private static let mostReadings = 4
 
     private(set) var diagnostics: [Diagnostic] = []
-    /// What was read around the mistakes.
+    /// The syntax that was parsed around the errors.
     private(set) var syntax: RunbookSyntax?
-    /// Whether a section is gone, and with it names that any step may use.
+    /// Whether a section was removed, along with names that any step may use.
     private(set) var lacksSection = false
-    /// What was taken out: the names in it may be those that the rest refers to.
+    /// The removed text, which may define names that the rest refers to.
     private var lost = ""
 
     init?(_ document: YAMLDocument) {
@@ -28,7 +28,8 @@ struct InvalidYAMLRecovery {
         }
         var bytes = document.file.utf8
         var trouble = document.diagnostics.first { $0.severity == .error }
-        // A file that is too large for one mistake is no better for another; and where a merge stopped, most things are there twice.
+        // Recovery cannot help a file that exceeds a limit, or an unresolved merge conflict, which duplicates most
+        // content.
         guard ![8, 9, 34].contains(trouble?.code.number) else {
             return nil
         }
@@ -40,7 +41,7 @@ struct InvalidYAMLRecovery {
             }
             let rest = YAMLDocument.parse(file)
             if let root = rest.root {
-                // A configuration or a file of tests has other keys, and none of this is known of it.
+                // Recovery applies only to runbooks, not to configurations or test files.
                 guard root["runbook"] != nil else {
                     return nil
                 }
@@ -50,7 +51,7 @@ struct InvalidYAMLRecovery {
                 return
             }
             let next = rest.diagnostics.first { $0.severity == .error }
-            // The rest does not stand as it should either: the first mistake goes further than its own step.
+            // The rest is malformed too, so the first error extends beyond its own step.
             guard next.map({ ![22, 28].contains($0.code.number) }) ?? false else {
                 return nil
             }
@@ -59,12 +60,12 @@ struct InvalidYAMLRecovery {
         }
     }
 
-    /// What several readings find is one mistake.
+    /// Adds diagnostics, without the duplicates from repeated parses.
     private mutating func add(_ found: [Diagnostic]) {
         self.diagnostics += found.filter { !self.diagnostics.contains($0) }
     }
 
-    /// Puts blanks in place of the step or section around a mistake; every other character stays where it is.
+    /// Replaces the step or section around an error with spaces, so that all other positions stay the same.
     private mutating func takeOut(_ place: SourceSpan, from file: SourceFile, _ bytes: inout [UInt8]) -> Bool {
         let items = (1...file.lineCount).compactMap { Self.itemIndentation(file.utf8[file.utf8Range(ofLine: $0)]) }
             .min()
@@ -85,7 +86,7 @@ struct InvalidYAMLRecovery {
         }
         let range = file.utf8Range(ofLine: first).lowerBound..<file.utf8Range(ofLine: last).upperBound
         let isSection = file.utf8[range].first.map { ![0x20, 0x2D].contains($0) } ?? true
-        // Without the line that begins the steps there are none; and what is out already cannot be taken out again.
+        // Never remove the line that starts the steps, or a range that is already blank.
         let isEmpty = bytes[range].allSatisfy { $0 == 0x20 || $0 == 0x0A || $0 == 0x0D }
         guard !isEmpty, !(isSection && file.utf8[range].starts(with: Array("steps:".utf8))) else {
             return false
@@ -98,27 +99,27 @@ struct InvalidYAMLRecovery {
         return true
     }
 
-    /// How far an item of a list is indented; nothing for any other line.
+    /// Returns the indentation of a list item, or `nil` for any other line.
     private static func itemIndentation(_ line: ArraySlice<UInt8>) -> Int? {
         let rest = line.drop { $0 == 0x20 }
         return rest.starts(with: [0x2D, 0x20]) ? line.count - rest.count : nil
     }
 
-    /// Whether a mistake is one also with what was taken out in its place.
+    /// Whether a diagnostic would also apply with the removed text restored.
     func isCertain(_ diagnostic: Diagnostic) -> Bool {
         switch diagnostic.code.number {
-        // A list may have lost all it had.
+        // The removal may have emptied a list.
         case 101: !diagnostic.message.hasSuffix("this is empty")
         case 103: !self.lacksSection || !diagnostic.message.hasPrefix("the runbook needs ")
         case 201, 202, 208, 303: !self.mayName(0, diagnostic)
         case 304: !self.mayName(1, diagnostic)
-        // What has no steps, and what nobody leads to.
+        // The removal can cause missing or unreachable steps.
         case 111, 203, 204: false
         default: diagnostic.severity == .error
         }
     }
 
-    /// Whether what was taken out has the nth quoted name of a message.
+    /// Whether the removed text contains the nth quoted name of a message.
     private func mayName(_ index: Int, _ diagnostic: Diagnostic) -> Bool {
         let parts = diagnostic.message.split(separator: "'", omittingEmptySubsequences: false)
         return !parts.indices.contains(2 * index + 1) || self.lost.contains(parts[2 * index + 1])

@@ -5,7 +5,7 @@ import CELExpressions
 import RunbookLanguage
 import RunbookSource
 
-/// Lists of words that were written as if a shell read them.
+/// Lint rules for argument lists that were written as if a shell would parse them.
 enum ArgumentListRules {
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         if case .command(let words)? = act.syntax.command { self.writtenForShell(words) } else { [] }
@@ -17,7 +17,9 @@ enum ArgumentListRules {
         )
     }
 
-    /// A list of words is handed to the program as it is: nothing splits a word at its blanks, and nothing makes a pipe of a '|'.
+    /// Warns about shell syntax in an argument list.
+    ///
+    /// The words are passed verbatim, so spaces do not split them and '|' is not a pipe.
     private static func writtenForShell(_ words: [TemplateSyntax]) -> [Diagnostic] {
         guard let first = words.first else {
             return []
@@ -73,7 +75,7 @@ enum ArgumentListRules {
         ]
     }
 
-    /// Programs whose arguments are files, and that read no pattern themselves.
+    /// Programs that take file arguments and do not expand patterns themselves.
     private static let takesFiles: Set<String> = [
         "cat", "chgrp", "chmod", "chown", "cp", "du", "gunzip", "gzip", "head", "ls", "mv", "rm", "stat", "tail",
         "touch",
@@ -91,7 +93,9 @@ enum ArgumentListRules {
         return !name.isEmpty && name.allSatisfy { $0.isASCII && ($0.isUppercase || $0.isNumber || $0 == "_") }
     }
 
-    /// Most words are told apart by their first letter.
+    /// Whether a word is a shell operator.
+    ///
+    /// The first character rules out most words.
     private static func isOperator(_ word: String) -> Bool {
         switch word.utf8.first {
         case UInt8(ascii: "|"), UInt8(ascii: "&"), UInt8(ascii: ">"), UInt8(ascii: "<"), UInt8(ascii: "2"):
@@ -100,12 +104,12 @@ enum ArgumentListRules {
         }
     }
 
-    /// Programs to which such a word can mean something.
+    /// Programs for which such a word can be a valid argument.
     private static let readers: Set<String> = [
         "expr", "test", "[", "printf", "echo", "grep", "egrep", "awk", "sed", "jq", "tr", "find", "logger",
     ]
 
-    /// Whether the words before an operator are waiting for one: `test 1 ">" 0`, or `cut -d "|"`.
+    /// Whether the preceding words expect an operator as an argument, as in `test 1 ">" 0` or `cut -d "|"`.
     private static func takesOperators(_ words: ArraySlice<TemplateSyntax>) -> Bool {
         let isValue = words.last.map { $0.text.utf8.count == 2 && $0.text.hasPrefix("-") } ?? false
         return isValue || words.contains { self.readers.contains(KnownCommand.program($0.text)) }

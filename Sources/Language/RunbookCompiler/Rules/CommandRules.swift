@@ -7,7 +7,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What commands are known to do, and what their steps say of them: each judged by itself, whatever stands around it.
+/// Lint rules that compare each command's known effect with its declared one, regardless of context.
 enum CommandRules {
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.isFamiliar || act.isMarked else {
@@ -26,7 +26,7 @@ enum CommandRules {
         return found
     }
 
-    /// An effect that is too mild for a command: the guard rails would look the other way.
+    /// Warns about a declared effect that is milder than the command's, which would bypass the guard rails.
     private static func tooMild(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let declared = act.syntax.effect else {
             return []
@@ -49,7 +49,7 @@ enum CommandRules {
         return []
     }
 
-    /// The same for a request.
+    /// Warns about a declared effect that is milder than the request's.
     private static func tooMild(_ request: RequestSyntax) -> [Diagnostic] {
         guard let declared = request.effect, let needed = self.need(of: request),
             !declared.value.covers(needed.effect)
@@ -68,7 +68,7 @@ enum CommandRules {
         ]
     }
 
-    /// What of Cruise Control's moves replicas, unless it is only to say what it would do.
+    /// The Cruise Control endpoints that move replicas, except in a dry run.
     private static let movers: Set<Substring> = [
         "rebalance", "add_broker", "remove_broker", "fix_offline_replicas", "topic_configuration", "remove_disks",
     ]
@@ -83,7 +83,9 @@ enum CommandRules {
         return ["PUT", "PATCH", "DELETE"].contains(method) ? (method, .changes) : nil
     }
 
-    /// SIGKILL as the first act: nothing is flushed, and the start afterwards takes as long as the recovery.
+    /// Warns about SIGKILL as the first attempt to stop a process.
+    ///
+    /// Nothing is flushed, so the next start needs a full recovery.
     private static func killed(_ act: RuleRegion.Action) -> [Diagnostic] {
         var hasAsked = false
         for command in act.commands {
@@ -117,7 +119,7 @@ enum CommandRules {
         "-9", "-KILL", "-SIGKILL", "KILL", "SIGKILL", "--signal=KILL", "--signal=SIGKILL",
     ]
 
-    /// Settings that trade data for availability, or silence a safeguard.
+    /// Settings that trade data for availability or disable a safeguard.
     private static let surrenders: [(mark: StaticString, meaning: String)] = [
         ("unclean.leader.election.enable=true", "lets an out-of-sync replica become the leader, which loses records"),
         ("--election-type unclean", "lets an out-of-sync replica become the leader, which loses records"),
@@ -155,7 +157,7 @@ enum CommandRules {
         return []
     }
 
-    /// Tools that lost the way through ZooKeeper with Kafka 3.0.
+    /// Tools that lost their ZooKeeper option in Kafka 3.0.
     private static let withoutZooKeeper: Set<String> = [
         "kafka-topics", "kafka-reassign-partitions", "kafka-consumer-groups", "kafka-leader-election",
         "kafka-preferred-replica-election",
@@ -180,7 +182,7 @@ enum CommandRules {
         return []
     }
 
-    /// Partitions that move at full speed take the disks and the network from the clients.
+    /// Warns about unthrottled reassignments, which starve clients of disk and network.
     private static func fullSpeed(_ act: RuleRegion.Action) -> [Diagnostic] {
         for command in act.commands {
             guard command.program == "kafka-reassign-partitions" else {
@@ -208,7 +210,7 @@ enum CommandRules {
 
     private static let areYouOkayWord: StaticString = "ruok"
 
-    /// `ruok` is answered by a process that serves nobody.
+    /// Warns about `ruok`, which succeeds even if the server is not serving.
     private static func areYouOkay(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.holds(self.areYouOkayWord),
             let command = act.commands.first(where: { self.asksWhetherOkay($0.words) })
@@ -218,7 +220,7 @@ enum CommandRules {
         return [self.onlyRuns(at: command.span)]
     }
 
-    /// The same in a probe; where the step asks already, that has been said.
+    /// Warns about `ruok` in a probe, unless the step's command was already reported.
     private static func areYouOkay(_ step: StepSyntax) -> [Diagnostic] {
         if case .run(let run) = step.verb, run.commands.contains(where: { self.asksWhetherOkay($0.words) }) {
             return []
@@ -230,7 +232,7 @@ enum CommandRules {
         return (command?.span ?? page?.span).map { [self.onlyRuns(at: $0)] } ?? []
     }
 
-    /// Who searches for the word does not send it.
+    /// Whether the command sends `ruok`, as opposed to searching for the word.
     private static func asksWhetherOkay(_ words: [ShellWord]) -> Bool {
         words.text.holds(self.areYouOkayWord) && !["grep", "sed", "awk"].contains(words.first?.text)
     }
@@ -244,7 +246,9 @@ enum CommandRules {
         )
     }
 
-    /// A probe is run in rehearsals against real hosts, and whenever an expression needs it.
+    /// Warns about a probe that makes changes.
+    ///
+    /// Probes also run in dry runs on real hosts, and whenever an expression needs them.
     private static func changingProbe(_ step: StepSyntax) -> [Diagnostic] {
         for words in step.probedCommands {
             let commands = RunSyntax.commands(in: words).lazy.flatMap { words, span in
@@ -270,7 +274,9 @@ enum CommandRules {
 }
 
 extension RunSyntax {
-    /// What its commands are known to do, where its step says less: whoever guards goes by this, and a word in a runbook switches nobody off.
+    /// Returns the commands' known effect if it is stronger than the declared one.
+    ///
+    /// Guard rails use it, so a runbook cannot bypass them.
     func knownEffect(of commands: [RuleRegion.Command]) -> EffectClass? {
         guard let declared = self.effect?.value, declared != .wipes else {
             return nil
@@ -286,7 +292,7 @@ extension RunSyntax {
 }
 
 extension RequestSyntax {
-    /// The same for a request.
+    /// The request's known effect, if it is stronger than the declared one.
     var knownEffect: EffectClass? {
         guard let declared = self.effect?.value, let needed = CommandRules.need(of: self)?.effect,
             !declared.covers(needed)
@@ -298,17 +304,17 @@ extension RequestSyntax {
 }
 
 extension StepSyntax {
-    /// The words of what its probes run over SSH.
+    /// The commands that its probes run over SSH.
     var probedCommands: [[TemplateSyntax]] {
         self.probes.compactMap { if case .ssh(let words, _) = $0 { words } else { nil } }
     }
 
-    /// The addresses and paths that it asks for over HTTP.
+    /// The URLs and paths of its HTTP probes.
     var probedPages: [TemplateSyntax] {
         self.probes.compactMap { if case .http(let url, _, let path, _) = $0 { url ?? path } else { nil } }
     }
 
-    /// That of a `probe` or a `wait`.
+    /// The probe of a `probe` or `wait` step.
     var probe: ProbeKindSyntax? {
         switch self.verb {
         case .probe(let probe): probe.probe
@@ -317,7 +323,7 @@ extension StepSyntax {
         }
     }
 
-    /// That of its `verify`, and its own.
+    /// Its own probe and that of its `verify`.
     var probes: [ProbeKindSyntax] {
         let own = self.probe
         return own == nil && self.verify == nil ? [] : [self.verify?.probe, own].compactMap { $0 }
@@ -325,7 +331,7 @@ extension StepSyntax {
 }
 
 extension EffectClass {
-    /// What a command of this effect does, for a message.
+    /// A description of this effect for messages.
     var clause: String {
         switch self {
         case .reads: "reads"

@@ -9,7 +9,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What is easily forgotten: whom a symptom points at, what must be undone, what a restart destroys.
+/// Lint rules for common oversights: acting on the wrong node, missing cleanup, and restarts that destroy evidence.
 enum CommonMistakeRules {
     static func check(_ act: RuleRegion.Action, in region: RuleRegion) -> [Diagnostic] {
         self.reporter(act, region)
@@ -23,7 +23,9 @@ enum CommonMistakeRules {
 
     // MARK: Symptoms
 
-    /// Who reports partitions with too few replicas is well; the replica that is missing lies elsewhere.
+    /// Warns about acting on the broker that reports under-replicated partitions.
+    ///
+    /// That broker is healthy, and the missing replica is elsewhere.
     private static func reporter(_ act: RuleRegion.Action, _ region: RuleRegion) -> [Diagnostic] {
         guard act.effect.takesDown || act.effect == .starts else {
             return []
@@ -52,7 +54,7 @@ enum CommonMistakeRules {
         ]
     }
 
-    /// A restart wipes away what could have told why it was needed.
+    /// Warns about a restart that destroys the evidence of why it was needed.
     private static func withoutEvidence(
         _ region: RuleRegion,
         _ regions: [RuleRegion],
@@ -67,7 +69,7 @@ enum CommonMistakeRules {
         guard !restarts.isEmpty else {
             return []
         }
-        // In a loop or a branch, the look may have been taken by a step outside.
+        // In a loop or branch, an outer step may already have collected the evidence.
         let isAlone = region.loop == nil && region.branch == nil
         let unseen = isAlone ? region.reachable { region.steps[$0].keepsEvidence } : nil
         let isKept = !isAlone && regions.contains { $0.steps.contains { $0.keepsEvidence } }
@@ -83,9 +85,9 @@ enum CommonMistakeRules {
         }
     }
 
-    // MARK: What must be undone
+    // MARK: Cleanup
 
-    /// What one command begins, and what ends it.
+    /// Commands that start something, with the commands that end it.
     private static let pairs: [(begins: StaticString, ends: [StaticString], what: String)] = [
         ("--throttle", ["--verify", "--delete-config"], "the throttle"),
         ("replication.throttled.rate=", ["--delete-config"], "the throttle"),
@@ -131,7 +133,7 @@ enum CommonMistakeRules {
         return found
     }
 
-    /// What says how it is undone, in a runbook that undoes nothing.
+    /// Warns about an `undo` that can never run.
     private static func idleUndo(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         if rules.plan.undoesOnFailure == true, let place = rules.syntax.onFailure?.undoKey,
             !rules.plan.regions.contains(where: { $0.states.contains { $0.undo != nil } })
@@ -145,7 +147,7 @@ enum CommonMistakeRules {
                 )
             ]
         }
-        // Undoing comes before both, and once.
+        // Undo runs once, before both `on_failure` and `finally`.
         let late = (rules.syntax.onFailure?.steps ?? []) + (rules.syntax.finally ?? [])
         if rules.plan.undoesOnFailure == true, let step = late.first(where: { $0.undoKey != nil }),
             let key = step.undoKey
@@ -178,14 +180,14 @@ enum CommonMistakeRules {
 
     // MARK: Mass failure
 
-    /// When half of a cluster seems down, it may be the one who looks.
+    /// Warns about acting automatically on a mass failure, which may be a problem with our own connectivity.
     private static func massFailure(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.plan.isForMassFailure, rules.plan.autonomy == .automatic, rules.startsByItself,
             let autonomy = rules.syntax.autonomy, let main = regions.first
         else {
             return []
         }
-        // Behind a gate a person has looked.
+        // After a gate, an operator has checked.
         let gates = Set(main.gates)
         let unasked = main.reachable { gates.contains($0) }
         guard main.acts.contains(where: { $0.effect.changesTheWorld && unasked.contains($0.index) }) else {
@@ -204,7 +206,7 @@ enum CommonMistakeRules {
 }
 
 extension StepSyntax {
-    /// Of this step and those inside it.
+    /// The commands of this step and its nested steps.
     fileprivate var allCommands: String {
         var text = ""
         if case .run(let run) = self.verb {

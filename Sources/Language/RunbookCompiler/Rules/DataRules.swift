@@ -9,7 +9,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What protects data: copies that were checked, fresh looks after a gate, fences before promotions.
+/// Lint rules that protect data: verified backups, fresh probes after a gate, and fencing before promotion.
 enum DataRules {
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         // In a loop, the copy may have been made by a step outside.
@@ -47,7 +47,7 @@ enum DataRules {
         let isChecked = copies.contains { copy in
             Self.isChecked(copy) || region.acts.contains { Self.reads(copy, in: $0, before: wipes) }
         }
-        /// By the copies that count: mostly they are the same for all.
+        /// A cache keyed by the set of relevant copies, which is usually the same for all wipes.
         var unsaved: [Set<Int>: StateSet] = [:]
         return wipes.compactMap { act in
             let near = copies.filter { !Self.isElsewhere($0, than: act, rules) }
@@ -76,7 +76,7 @@ enum DataRules {
         }
     }
 
-    /// Whether the copy is of what lies on nodes of another role: its programs reach no other host.
+    /// Whether the copy is of data on nodes of another role, and its programs reach no other host.
     private static func isElsewhere(_ copy: RuleRegion.Action, than wipe: RuleRegion.Action, _ rules: LintRules) -> Bool
     {
         let roles = [copy, wipe].map { act in
@@ -87,7 +87,7 @@ enum DataRules {
             && copy.commands.allSatisfy { ["tar", "cp", "mkdir", "set", "sha256sum", "cmp"].contains($0.program) }
     }
 
-    /// Data that is renamed is not gone.
+    /// Whether the command only renames the data.
     static func keepsData(_ syntax: RunSyntax) -> Bool {
         let commands = syntax.commands.compactMap { command in
             KnownCommand.withoutPrefix(command.words).first.map { KnownCommand.program($0.text) }
@@ -108,7 +108,7 @@ enum DataRules {
         } || act.effect != .reads && (name.hasPrefix("back_up") || name.contains("backup"))
     }
 
-    /// `tar tzf FILE` makes no copy.
+    /// Whether the command only lists an archive, as `tar tzf FILE` does.
     private static func listsArchive(_ command: RuleRegion.Command) -> Bool {
         let mode = command.bare.dropFirst().first?.text ?? ""
         return command.program == "tar" && (mode == "--list" || !mode.hasPrefix("--") && mode.contains("t"))
@@ -119,7 +119,8 @@ enum DataRules {
         return act.step.verify != nil || marks.contains { act.syntax.text.contains($0) }
     }
 
-    /// Whether a step of its own reads the copy back: it checks a file that the copy names, and that is not what is destroyed.
+    /// Whether a separate step verifies the copy, by checking a file that the copy names and that is not being
+    /// destroyed.
     private static func reads(
         _ copy: RuleRegion.Action,
         in act: RuleRegion.Action,
@@ -136,7 +137,7 @@ enum DataRules {
 
     // MARK: Gates
 
-    /// An act behind a gate whose targets or conditions rest on what was seen before it.
+    /// Warns about an action after a gate whose targets or conditions use results from before the gate.
     private static func staleGuards(_ region: RuleRegion, _ loops: [ObjectIdentifier: RuleRegion]) -> [Diagnostic] {
         guard !region.gates.isEmpty else {
             return []
@@ -183,7 +184,7 @@ enum DataRules {
         return found
     }
 
-    /// An act, or a loop of them, with the expressions that decide whether, and on what, it acts.
+    /// An action or a loop of actions, with the expressions that decide whether and where it acts.
     private struct Guarded {
         let index: Int
         let step: StepSyntax
@@ -195,7 +196,7 @@ enum DataRules {
             self.guards = guards
         }
 
-        /// Nothing for a loop that does no harm, or asks anew of each element.
+        /// Fails for a loop that is harmless or that asks for approval of each element.
         init?(loop index: Int, in region: RuleRegion, _ loops: [ObjectIdentifier: RuleRegion]) {
             let step = region.steps[index]
             guard case .forEach(let loop) = step.verb, let inner = loops[ObjectIdentifier(step)],
@@ -207,7 +208,9 @@ enum DataRules {
             self.init(index: index, step: step, guards: [step.when, loop.elements].compactMap { $0 })
         }
 
-        /// The conditions of a choice that lead straight to an act; nothing for one without such.
+        /// Collects the conditions of a `choose` that lead directly to an action.
+        ///
+        /// Fails if there are none.
         init?(choice index: Int, in region: RuleRegion) {
             let step = region.steps[index]
             guard case .choose(let syntax) = step.verb, case .choose(let action) = region.states[index].action,
@@ -230,7 +233,7 @@ enum DataRules {
         }
     }
 
-    /// What `set` made of the results of steps: for each name the steps that it was made of.
+    /// Returns the steps from whose results each `set` variable is computed.
     private static func carriedResults(_ region: RuleRegion) -> [String: Set<String>] {
         var carried: [String: Set<String>] = [:]
         for step in region.steps {
@@ -250,7 +253,7 @@ enum DataRules {
         return carried
     }
 
-    /// Each gate is looked at with all that comes behind it, so the gates of a generated runbook are not all looked at.
+    /// The maximum number of gates to check, because each check visits all later steps.
     private static let gateLimit = 50
 
     // MARK: Failover
@@ -298,7 +301,7 @@ enum DataRules {
 }
 
 extension EffectClass {
-    /// What cannot be taken back by doing it again.
+    /// Whether the effect is irreversible.
     fileprivate var isGrave: Bool {
         switch self {
         case .stops, .restarts, .wipes, .movesData, .promotes, .fences: true
@@ -317,7 +320,7 @@ extension StepSyntax {
 }
 
 extension RuleRegion.Action {
-    /// The expressions that decide whether, and on what, it acts.
+    /// The expressions that decide whether and where it acts.
     fileprivate var guards: [ExpressionSyntax] {
         [self.step.when, self.syntax.targets?.nodes].compactMap { $0 }
     }
@@ -328,7 +331,7 @@ extension ExpressionSyntax {
         self.cel?.freeNames.contains { $0 == "steps" || carried[$0] != nil } ?? false
     }
 
-    /// Where it reads results of one of these steps, as `steps.NAME.results` or by a name that `set` gave them.
+    /// Finds a read of one of these steps' results, either as `steps.NAME.results` or through a `set` variable.
     fileprivate func stepResults(
         of names: Set<String>,
         _ carried: [String: Set<String>]

@@ -9,7 +9,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What counts as evidence that something works.
+/// Lint rules about what counts as evidence that a service works.
 struct EvidenceRules {
     private let rules: LintRules
     /// The selections of ZooKeeper's members, sorted.
@@ -31,7 +31,9 @@ struct EvidenceRules {
         }
     }
 
-    /// A probe succeeds when it has looked, whatever it saw: before an act it holds nothing up.
+    /// Warns about a probe before an action whose result is never read.
+    ///
+    /// A probe succeeds whatever it sees, so it guards nothing by itself.
     private func probesForNobody(_ region: RuleRegion) -> [Diagnostic] {
         guard let lastAct = region.acts.last(where: { $0.effect.changesTheWorld })?.index else {
             return []
@@ -50,7 +52,7 @@ struct EvidenceRules {
         }
     }
 
-    /// What is asked of a step that stands further down, where nothing leads back: it cannot have run.
+    /// Warns about reading a later step that cannot have run, because no jump leads back.
     private func readTooEarly(_ region: RuleRegion) -> [Diagnostic] {
         guard !region.readingAhead.isEmpty, !region.graph.jumpsBack else {
             return []
@@ -73,7 +75,7 @@ struct EvidenceRules {
         }
     }
 
-    /// An open port of a ZooKeeper member says nothing about its quorum.
+    /// Warns about waiting only for a ZooKeeper member's port, which says nothing about its quorum.
     private func portAlone(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, case .tcp? = wait.probe,
             let names = wait.targets?.nodes?.cel?.freeNames, names.contains(where: { self.ensembles.contains($0) }),
@@ -91,7 +93,7 @@ struct EvidenceRules {
         ]
     }
 
-    /// A broker that starts without a quorum blocks, and exits.
+    /// Warns about starting a broker without a quorum, because it blocks and then exits.
     private func brokerWithoutQuorum(_ act: RuleRegion.Action, of ensemble: String) -> [Diagnostic] {
         guard let effect = act.effect(onService: "kafka"), effect == .starts || effect == .restarts,
             act.step.require == nil
@@ -116,14 +118,14 @@ struct EvidenceRules {
 }
 
 extension ExpressionSyntax {
-    /// The first of the steps that it reads for which the answer is yes.
+    /// Returns the first step that the expression reads and that matches the predicate.
     func step(where isWanted: (String) -> Bool) -> String? {
         self.cel?.referencedPaths.first { $0.root == "steps" && $0.path.count > 1 && isWanted($0.path[1]) }?.path[1]
     }
 }
 
 extension StepSyntax {
-    /// What decides whether it does something, and where it leads.
+    /// The conditions that decide whether it runs and where it leads.
     var conditions: [ExpressionSyntax] {
         var conditions: [ExpressionSyntax] = []
         if let when = self.when { conditions.append(when) }

@@ -3,25 +3,27 @@
 
 import RunVocabulary
 
-/// What a command is known to do, whatever its step says.
+/// The known effect of a command, regardless of what its step declares.
 struct KnownCommand: Hashable, Sendable {
     private let program: String
     private let argument: String?
     var effect: EffectClass
-    /// The service that a service manager is told about, without `.service`, if it answers when that is done.
+    /// The service that a service manager controls, without `.service`, if the command waits for completion.
     let service: String?
 
-    /// As a message names it: `systemctl stop`.
+    /// The name for messages, such as `systemctl stop`.
     var name: String {
         self.argument.map { "\(self.program) \($0)" } ?? self.program
     }
 
-    /// Whether something may be known of a program: most commands are ruled out by one look.
+    /// Whether the program may have a known effect.
+    ///
+    /// This quickly rules out most commands.
     static func isFamiliar(_ program: String) -> Bool {
         self.programs.contains(program) || program.hasPrefix("mkfs.")
     }
 
-    /// Of a familiar program with its arguments.
+    /// Looks up the effect of a known program with its arguments.
     init?(program: String, _ arguments: ArraySlice<ShellWord>) {
         let rest = arguments.map(\.text)
         guard let found = Self.effect(of: program, rest) else {
@@ -43,7 +45,7 @@ struct KnownCommand: Hashable, Sendable {
         return name.hasSuffix(".sh") ? String(name.dropLast(3)) : name
     }
 
-    /// All that ``effect(of:_:)`` or a rule knows something about.
+    /// All programs that ``effect(of:_:)`` or a rule knows.
     private static let programs = carriers.union([
         "systemctl", "rc-service", "initctl", "supervisorctl", "service", "invoke-rc.d", "zkServer", "zookeeper-server",
         "kafka", "zookeeper", "kill", "pkill", "killall", "kafka-server-stop", "zookeeper-server-stop",
@@ -54,7 +56,7 @@ struct KnownCommand: Hashable, Sendable {
         "zkCli", "zookeeper-shell", "kubectl", "oc", "curl",
     ])
 
-    /// Programs that carry out a command that they are given.
+    /// Programs that execute another command.
     private static let carriers: Set<String> = ["ssh", "sh", "bash", "dash", "su", "xargs"]
 
     private static let prefixes: Set<String> = [
@@ -63,12 +65,12 @@ struct KnownCommand: Hashable, Sendable {
         "{", "time", "setsid",
     ]
 
-    /// Behind `sudo -u kafka FOO=bar timeout 30`.
+    /// Strips prefixes such as `sudo -u kafka FOO=bar timeout 30`.
     static func withoutPrefix(_ words: [ShellWord]) -> ArraySlice<ShellWord> {
         var rest = words[...]
         while let word = rest.first?.text {
             if word == "command", rest.dropFirst().first?.text.lowercased() == "-v" {
-                // It only says where a program is.
+                // This form only looks up a program's location.
                 break
             } else if self.prefixes.contains(self.program(word)) {
                 rest = rest.dropFirst()
@@ -130,15 +132,15 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    /// What ends in order at QUIT, unlike Java.
+    /// Programs that shut down on SIGQUIT, unlike Java.
     private static let quitters = ["nginx", "php-fpm", "gunicorn", "unicorn", "postgres", "uwsgi"]
 
-    /// Nothing for a signal that only asks.
+    /// Returns the effect of a signal, or `nil` if it is harmless.
     private static func effect(ofSignalIn words: [String]) -> EffectClass? {
         switch self.signal(in: words) {
-        // It asks whether the process is there.
+        // Signal 0 only checks that the process exists.
         case "0": nil
-        // Java prints what its threads do, and goes on.
+        // Java prints a thread dump and continues.
         case "3", "QUIT": words.contains { word in self.quitters.contains { word.contains($0) } } ? .stops : nil
         case "18", "CONT": .starts
         default: .stops
@@ -156,7 +158,7 @@ struct KnownCommand: Hashable, Sendable {
                 }
             let bare = name.hasPrefix("SIG") ? name.dropFirst(3) : name
             let isNumber = !bare.isEmpty && bare.allSatisfy(\.isNumber)
-            // Options in capitals have one letter.
+            // Uppercase options have only one letter, so a longer word is a signal name.
             if isNumber || bare.count > 2 && bare.allSatisfy({ $0.isUppercase || $0.isNumber }) {
                 return bare
             }
@@ -168,7 +170,7 @@ struct KnownCommand: Hashable, Sendable {
         let words = rest.filter { $0.utf8.first != UInt8(ascii: "-") }
         let name: String? =
             switch program {
-            // These do not wait for anything.
+            // These forms return without waiting.
             case "systemctl" where rest.contains("--no-block") || words.first == "kill": nil
             case "systemctl", "initctl", "supervisorctl": words.dropFirst().first
             case "service", "invoke-rc.d", "rc-service": words.first
@@ -178,7 +180,7 @@ struct KnownCommand: Hashable, Sendable {
         return name.map { $0.hasSuffix(".service") ? String($0.dropLast(".service".count)) : $0 }
     }
 
-    /// The commands that one hands on: to a shell, to another host, or to be called again and again.
+    /// Returns the nested commands that a program passes to a shell, to another host, or to `xargs`.
     static func handedOn(by program: String, _ arguments: ArraySlice<ShellWord>) -> [[ShellWord]] {
         guard self.carriers.contains(program) else {
             return []
@@ -195,7 +197,7 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    /// What comes behind options of one letter, some of which take the next word.
+    /// Skips single-letter options, some of which take an argument.
     private static func withoutOptions(
         _ words: ArraySlice<ShellWord>,
         withValues letters: String
@@ -241,7 +243,7 @@ struct KnownCommand: Hashable, Sendable {
         }
     }
 
-    /// Whether files may be what a service must keep.
+    /// Whether a path may contain a service's data.
     private static func isData(_ path: String) -> Bool {
         let marks = [
             "version-2", "/var/lib", "kafka-logs", "kafka-data", "kafka_data", "zookeeper", "$DATA", "${DATA", "$LOGS",
@@ -250,7 +252,9 @@ struct KnownCommand: Hashable, Sendable {
         return marks.contains { path.contains($0) }
     }
 
-    /// Whether a folder may go as a whole: any other may hold data, unless a variable says which it is.
+    /// Whether a directory is safe to delete as a whole.
+    ///
+    /// Any other may hold data, unless a variable names it.
     private static func isScratch(_ path: String) -> Bool {
         guard !self.isData(path) else {
             return false
@@ -311,7 +315,7 @@ struct KnownCommand: Hashable, Sendable {
 }
 
 extension EffectClass {
-    /// Whether guard rails that go by this word are at least as careful as the other needs.
+    /// Whether guard rails treat this effect at least as strictly as `needed`.
     func covers(_ needed: EffectClass) -> Bool {
         switch needed {
         case .reads: true

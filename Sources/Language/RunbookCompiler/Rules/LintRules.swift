@@ -7,22 +7,24 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// What an expert would object to in a runbook that is otherwise right.
+/// Lint rules for operational mistakes in an otherwise valid runbook.
 ///
-/// Only what can be told from the text is told; where it cannot, nothing is said, because a warning that is wrong teaches people to look
-/// away. Each family has rules about one act, rules about whole lists of steps, or both.
+/// A rule warns only about what the text proves, because false positives teach users to ignore warnings. Each family
+/// has rules for single actions, for whole step lists, or for both.
 struct LintRules {
     let syntax: RunbookSyntax
     let plan: Plan
-    /// The lists of steps that are the runbook's own.
+    /// The runbook's own step lists.
     private let lists: [RegionID: RuleRegion]
     /// Which steps' results are read.
     let stepUse: NameUse
-    /// The steps, if a field may be read that takes a question of its own.
+    /// The steps, if any expression may read a field that needs a specific probe check.
     private let asked: StepTypes?
     private var warned: WarnedPlaces
 
-    /// Where there is a warning already; few rules ask.
+    /// The positions that already have a warning.
+    ///
+    /// It is computed lazily, because few rules need it.
     private final class WarnedPlaces {
         let offsets: [Int]
         private(set) lazy var all = Set(self.offsets)
@@ -49,7 +51,7 @@ struct LintRules {
         self.warned = self.after(warnings).warned
     }
 
-    /// The same rules, knowing of more warnings.
+    /// Returns a copy that also knows these warnings.
     private func after(_ warnings: [Diagnostic]) -> LintRules {
         let spans = warnings.indices.lazy.map { warnings[$0].span }.filter { $0.isInFile(of: self.syntax.name.span) }
         var rules = self
@@ -57,12 +59,12 @@ struct LintRules {
         return rules
     }
 
-    /// Whether a warning stands at the step's name already, so that one mistake is one message.
+    /// Whether the step already has a warning, so that one mistake gives one message.
     func hasWarned(of step: StepSyntax) -> Bool {
         self.warned.all.contains(step.name.span.start.offset)
     }
 
-    /// Whether it may start without a person: by a condition, an alert, a webhook or the clock.
+    /// Whether a condition, alert, webhook or schedule can start it automatically.
     var startsByItself: Bool {
         !self.syntax.triggers.isEmpty || !self.syntax.alerts.isEmpty
     }
@@ -72,7 +74,7 @@ struct LintRules {
         var found = MarginRules.check(regions, self)
         let order = OrderRules(self.after(found))
         let evidence = EvidenceRules(self)
-        // All families look at an act before any goes to the next: to fetch it from memory takes longer than to judge it.
+        // Run all rule families on one action before the next, because cache misses cost more than the checks.
         for region in regions {
             for act in region.acts {
                 found += CommandRules.check(act)
@@ -87,16 +89,16 @@ struct LintRules {
         found += DataRules.check(regions, self) + evidence.check(regions) + RouteRules.check(regions)
         found += TimeRules.check(regions, self) + (self.asked.map { ProbeFieldRules.check(regions, $0) } ?? [])
         found += self.aboutSingleSteps(in: self.undoings)
-        // Who destroys data without a copy need not be told that it is all of it.
+        // A wipe without a backup needs no second warning that it wipes all copies.
         let rest = self.after(found)
         let more = QuorumRules.check(regions, rest) + CommonMistakeRules.check(regions, rest)
         found += more + TrustRules.check(regions, rest.after(more))
         return found
     }
 
-    /// What can be said whatever else is wrong: nothing of steps that have an error themselves.
+    /// Returns the warnings that are valid despite the errors, skipping steps that have an error themselves.
     ///
-    /// A wrong name or type in an expression, and a wrong duration, leave steps and arrows as they are, so that their order can be judged, too.
+    /// Errors in expressions and durations leave the control flow intact, so ordering rules still apply.
     func diagnostics(outside errors: [Diagnostic]) -> [Diagnostic] {
         let places = errors.lazy.map(\.span).filter { $0.isInFile(of: self.syntax.name.span) }.map(\.start.offset)
             .sorted()
@@ -124,7 +126,9 @@ struct LintRules {
         return ofActs + CommandRules.check(regions) + ArgumentListRules.check(regions)
     }
 
-    /// What undoes steps: when it is walked cannot be told from the text, so each is judged by itself.
+    /// The undo regions.
+    ///
+    /// Each is checked in isolation, because the text does not show when it runs.
     private var undoings: [RuleRegion] {
         self.plan.regions.filter { $0.role == .undo }.compactMap { self.lists[$0.id] }
     }
@@ -171,12 +175,14 @@ struct LintRules {
         return regions
     }
 
-    /// Whether some step changes the world.
+    /// Whether any step is mutating.
     func acts(_ regions: [RuleRegion]) -> Bool {
         regions.contains { $0.effects.contains(where: \.changesTheWorld) }
     }
 
-    /// The names of the selections of a role; nodes that are named have the role of the service that the runbook handles on them.
+    /// Returns the selections of a role.
+    ///
+    /// Explicitly named nodes get the role of the service that the runbook controls on them.
     func selections(ofRole role: String) -> Set<String> {
         var names = Set(self.syntax.selections.filter { $0.role?.value == role }.map(\.name.value))
         let named = Set(self.syntax.selections.filter { $0.role == nil && $0.nodes != nil }.map(\.name.value))

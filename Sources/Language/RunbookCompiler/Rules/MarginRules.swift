@@ -7,12 +7,12 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// Members of a quorum that are stopped, and of which none is started again before the next.
+/// Warns about stopping a second quorum member before the first is restarted.
 ///
-/// How many members there are stands in the configuration. The smallest ensemble that bears a loss has three and bears one, so the second
-/// that is down because of us is told, and whoever has more of them can answer it. Under a `require` that asks for more than a quorum each is stopped only if the others serve.
+/// The ensemble size is in the configuration, so the rule assumes three members, which tolerate one loss. Users with
+/// larger ensembles can suppress the warning. A stop is exempt if its `require` demands more than a bare quorum.
 enum MarginRules {
-    /// Of one list of steps; what more there are is not compared.
+    /// The maximum number of stops to compare in one step list.
     private static let mostStops = 20
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
@@ -27,7 +27,7 @@ enum MarginRules {
         let act: RuleRegion.Action
         let targets: Targets
 
-        /// Nothing for what is no stop of members, or says itself when it is refused.
+        /// Fails unless the action stops members without a `require` that keeps a margin.
         init?(_ act: RuleRegion.Action, in region: RuleRegion, _ members: Set<String>, _ rules: LintRules) {
             guard act.effect == .stops, !(act.step.require?.cel?.keepsMargin ?? false), !act.startsAgain,
                 act.isOver(members, in: region)
@@ -48,13 +48,15 @@ enum MarginRules {
         }
     }
 
-    /// What can be told of the nodes from the text.
+    /// The target nodes, as far as the text shows them.
     private enum Targets: Hashable {
         case all(of: String)
-        /// As they are written.
+        /// The nodes as written.
         case nodes([String])
 
-        /// Chosen is what a condition picks from the elements of a loop.
+        /// Derives the targets from an expression.
+        ///
+        /// `isChosen` means that a condition selects among a loop's elements.
         init?(
             _ node: CELNode,
             in region: RuleRegion,
@@ -72,7 +74,7 @@ enum MarginRules {
                 self = .nodes(nodes)
             case .macro(let macro) where macro.name == .sortBy: self.init(macro.target, in: region, members, rules)
             case .list(let nodes):
-                // The variable of the loop stands for each of its elements, if nothing in the loop starts them again.
+                // The loop variable stands for all elements, unless the loop restarts them.
                 if let loop = region.loop, nodes.count == 1, case .global(loop.syntax.name?.value ?? "") = nodes[0].kind
                 {
                     guard !region.startsAgain, !isChosen, let elements = loop.syntax.elements?.cel?.root else {
@@ -89,7 +91,7 @@ enum MarginRules {
 
     private static func tooMany(_ stops: [Stop], _ region: RuleRegion) -> [Diagnostic] {
         var found: [Diagnostic] = []
-        // With the steps that can be come to before something may have started it again.
+        // Each entry includes the steps that are reachable while the node may still be down.
         var singles: [(name: Spanned<String>, node: String, stillDown: StateSet)] = []
         for stop in stops {
             switch stop.targets {
@@ -122,7 +124,8 @@ enum MarginRules {
 }
 
 extension CELExpression {
-    /// Whether it may say that one can be spared: it reads what can be seen, and is not content with the bare quorum, the target included.
+    /// Whether the condition may ensure a spare member: it reads observed facts, and requires more than a bare quorum
+    /// that includes the target.
     fileprivate var keepsMargin: Bool {
         guard
             self.freeNames.contains(where: { !["cluster", "clusters", "parameters", "settings", "run"].contains($0) })
@@ -139,14 +142,14 @@ extension CELExpression {
 }
 
 extension RuleRegion.Action {
-    /// Whether its own commands bring back what they stop.
+    /// Whether its own commands restart what they stop.
     fileprivate var startsAgain: Bool {
         self.commands.contains { $0.known?.effect == .starts || $0.known?.effect == .restarts }
     }
 }
 
 extension RuleRegion {
-    /// Whether something in this list of steps may bring a node back.
+    /// Whether any step in this list may restart a node.
     fileprivate var startsAgain: Bool {
         self.steps.indices.contains { self.mayStartAgain($0) }
     }
@@ -154,7 +157,7 @@ extension RuleRegion {
     fileprivate func mayStartAgain(_ index: Int) -> Bool {
         switch self.steps[index].verb {
         case .run: self.states[index].action.effect == .starts || self.states[index].action.effect == .restarts
-        // What stands in them is not looked at here.
+        // Nested steps are not inspected, so assume that they may.
         case .call, .forEach, .parallel: true
         case .probe, .wait, .request, .approve, .notify, .choose, .set, .pause, .finish, .invalid: false
         }

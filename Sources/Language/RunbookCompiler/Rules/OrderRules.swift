@@ -9,10 +9,10 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// One at a time, and nobody next before the last one is back.
+/// Lint rules for rolling operations: one node at a time, and only after the previous one is back.
 struct OrderRules {
     private let rules: LintRules
-    /// The selections whose nodes make a cluster together.
+    /// The selections whose nodes form a cluster.
     private let members: Set<String>
 
     init(_ rules: LintRules) {
@@ -30,12 +30,16 @@ struct OrderRules {
         }
     }
 
-    /// Whoever stops all of them need not be told that it is several at once.
+    /// Whether to check this action.
+    ///
+    /// A stop of all members already has a warning, and needs none about its batch size.
     private func isJudged(_ act: RuleRegion.Action) -> Bool {
         act.effect.takesDown && !(act.effect == .stops && self.rules.hasWarned(of: act.step))
     }
 
-    /// Several members of a cluster taken down together; under a `require` they are taken one at a time, whatever the size says.
+    /// Warns about taking down several members at once.
+    ///
+    /// A `require` serializes them regardless of the batch size.
     func severalAtOnce(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let batch = act.syntax.batch,
             let size = ([batch.size].compactMap { $0 } + batch.ramp).first(where: \.value.isMoreThanOne),
@@ -54,7 +58,7 @@ struct OrderRules {
         ]
     }
 
-    /// Failures that are tolerated around a stop.
+    /// Warns about tolerating failures while taking nodes down.
     private func goesOn(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard let failures = act.syntax.batch?.maxFailures, failures.value.isMoreThanNone else {
             return []
@@ -69,11 +73,11 @@ struct OrderRules {
         ]
     }
 
-    /// A restart of a whole selection that never looks whether the last one is back.
+    /// Warns about restarting a whole selection without checking that each node is back.
     private func withoutLooking(_ act: RuleRegion.Action) -> [Diagnostic] {
         guard act.effect == .restarts, act.step.verify == nil, let name = act.syntax.targets?.nodes?.cel?.text,
             self.members.contains(name),
-            // A condition on the same nodes sees before each whether the last one is back.
+            // A `require` on the same nodes checks before each restart that the previous node is back.
             !(act.step.require?.cel?.freeNames.contains(name) ?? false)
         else {
             return []
@@ -88,7 +92,7 @@ struct OrderRules {
         ]
     }
 
-    /// What takes nodes down: a command, or a runbook that is called.
+    /// A command or called runbook that takes nodes down.
     struct Disruption {
         let index: Int
         let step: StepSyntax
@@ -132,7 +136,7 @@ struct OrderRules {
                 )
             )
         }
-        // What is stopped first and started later comes back by the start.
+        // A node that is stopped and later started comes back at the start step.
         let start = region.acts.first { $0.index > act.index && $0.effect == .starts }
         guard let back = act.restarts ? act : start.map({ Disruption(index: $0.index, step: $0.step, restarts: false) })
         else {
@@ -141,10 +145,10 @@ struct OrderRules {
         return found + self.unguardedTurn(region, after: back)
     }
 
-    /// Follows the ways from the step that should bring the node back: none may end the turn before somebody has seen that it is.
+    /// Warns if any path from the step that restores the node ends the iteration without checking that it is back.
     private func unguardedTurn(_ region: RuleRegion, after back: Disruption) -> [Diagnostic] {
         var seen = StateSet(count: region.states.count)
-        /// Each with the route of a failure by which it was come to, if there was one.
+        /// Each path carries the failure route that led to it, if any.
         var ways: [(next: Destination, failure: (step: StepSyntax, route: RouteSyntax)?)] = [(.state(back.index), nil)]
         while let (next, failure) = ways.popLast() {
             switch next {
@@ -154,7 +158,7 @@ struct OrderRules {
                 guard seen.insert(index) else { continue }
                 let (step, state) = (region.steps[index], region.states[index])
                 let isGate = region.isGate(index, for: back)
-                // Who was refused has not been touched, and a probe that fails leaves it to what decides by it.
+                // A refused node was not touched, and a failed probe is left to the step that reads its result.
                 for route in step.routes where route.outcome != .refused && !(isGate && state.action.verb == "probe") {
                     let isBlamed = failure == nil && (isGate || index == back.index)
                     ways.append((state.routes.destination(of: route.outcome), isBlamed ? (step, route) : failure))
@@ -167,7 +171,7 @@ struct OrderRules {
 }
 
 extension RuleRegion {
-    /// Whether the step's success may tell that the node of this turn is back, or that people want to go on.
+    /// Whether the step's success may show that this iteration's node is back, or that an operator approved continuing.
     fileprivate func isGate(_ index: Int, for back: OrderRules.Disruption) -> Bool {
         let step = self.steps[index]
         switch step.verb {
@@ -182,7 +186,7 @@ extension RuleRegion {
 }
 
 extension StepSyntax {
-    /// Whether it names one node that is the same in each turn, while the other step's is not.
+    /// Whether it targets one fixed node in every iteration, while the other step does not.
     fileprivate func isAboutAnotherNode(than other: StepSyntax) -> Bool {
         guard case .list(let nodes)? = self.targets?.cel?.root.kind, nodes.count == 1,
             case .index(_, let place) = nodes[0].kind, case .literal = place.kind,
@@ -190,7 +194,7 @@ extension StepSyntax {
         else {
             return false
         }
-        // A broker tells of all others.
+        // A broker reports on all other brokers.
         return !self.probes.contains { if case .kafka = $0 { true } else { false } }
             && Set(own).isDisjoint(with: others)
     }
@@ -221,7 +225,7 @@ extension CountSyntax {
     fileprivate var isMoreThanOne: Bool {
         switch self {
         case .number(let number): number > 1
-        // Of enough nodes every share is.
+        // With enough nodes, any percentage exceeds one.
         case .percent: true
         }
     }

@@ -6,7 +6,7 @@ import RunPlan
 import RunbookLanguage
 import RunbookSource
 
-/// Fields that are read of a probe which did not ask for them, and so are never known.
+/// Warns about reading a result field that the probe did not request, and that is therefore always unknown.
 enum ProbeFieldRules {
     private static let kafka: [KafkaProbeSpec: [String]] = [
         .replication: [
@@ -23,7 +23,7 @@ enum ProbeFieldRules {
 
     private static let allFields = Set(Self.kafka.values.joined()).union(Self.zookeeper.values.joined())
 
-    /// Whether it has the name of such a field behind a dot; a long runbook without one is not gone through.
+    /// A quick check for such a field name after a dot, which lets most runbooks skip the rule.
     static func mayConcern(_ expression: CELExpression) -> Bool {
         var rest = expression.text.utf8[...]
         while let dot = rest.firstIndex(of: UInt8(ascii: ".")) {
@@ -42,9 +42,10 @@ enum ProbeFieldRules {
         }
     }
 
-    /// `own` is the probe that `result` is of.
+    /// Checks one expression, in which `result` comes from the probe `own`.
     ///
-    /// Nothing is said of an expression that reads anything but probes, or has a map in it: the field may be of that.
+    /// Expressions that read anything but probe results, or contain a map literal, are skipped because the field may
+    /// belong to that value.
     static func check(_ expression: ExpressionSyntax, of own: ProbeKindSyntax?, among known: StepTypes) -> [Diagnostic]
     {
         guard let cel = expression.cel, self.mayConcern(cel), !cel.text.holds("{") else {
@@ -84,7 +85,7 @@ enum ProbeFieldRules {
         return asked.contains { $0.value == question } ? nil : question
     }
 
-    /// What is selected of something that may be a result: `result.a`, `r.a` and `results[0].a`.
+    /// Returns the selections on possible results, such as `result.a`, `r.a` and `results[0].a`.
     private static func fields(in node: CELNode) -> [CELSelection] {
         let inside = node.children.flatMap(self.fields)
         guard case .select(let selection) = node.kind else {
@@ -98,7 +99,7 @@ enum ProbeFieldRules {
 }
 
 extension StepSyntax {
-    /// The expressions that decide something, each with the probe that its `result` is of.
+    /// The deciding expressions, each with the probe that its `result` comes from.
     fileprivate var readings: [(expression: ExpressionSyntax, probe: ProbeKindSyntax?)] {
         var own: [ExpressionSyntax?] = [self.targets]
         switch self.verb {

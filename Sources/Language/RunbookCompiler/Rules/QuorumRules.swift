@@ -9,7 +9,7 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What keeps a quorum, and what counts as having one.
+/// Lint rules about keeping a quorum and checking for one.
 enum QuorumRules {
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = Set(RoleTraits.quorumNames.flatMap(rules.selections(ofRole:)))
@@ -26,7 +26,7 @@ enum QuorumRules {
 
     // MARK: Order
 
-    /// Two branches that take down members of one quorum: each is careful, and together they are not.
+    /// Warns about parallel branches that each take down members of the same quorum.
     private static func together(_ regions: [RuleRegion], _ members: Set<String>) -> [Diagnostic] {
         var seen: [String: (number: Int, step: StepSyntax)] = [:]
         var found: [Diagnostic] = []
@@ -60,7 +60,8 @@ enum QuorumRules {
         return found
     }
 
-    /// A roll in the order of the inventory may restart the leader first, and then hold an election for each member.
+    /// Warns about a rolling restart in inventory order, which may restart the leader first and cause an election for
+    /// each member.
     private static func fixedOrder(_ region: RuleRegion, _ members: Set<String>) -> [Diagnostic] {
         guard let loop = region.loop, let order = loop.syntax.elements, let root = order.cel?.root,
             case .global(let name) = (root.sortedLeaderFirst ?? root).kind, members.contains(name),
@@ -128,7 +129,7 @@ enum QuorumRules {
 
     // MARK: Evidence
 
-    /// A quorum that is seen once may be gone at the next look.
+    /// Warns about waiting for a quorum with only one successful probe, because it may be gone at the next.
     private static func seenOnce(_ step: StepSyntax) -> [Diagnostic] {
         guard case .wait(let wait) = step.verb, wait.consecutive?.value ?? 1 < 2, let until = wait.until,
             let text = until.cel?.text, text.holds(">= quorum(") || text.holds("> quorum(")
@@ -147,7 +148,7 @@ enum QuorumRules {
 }
 
 extension CELNode {
-    /// What is sorted, where it is by `mode != 'leader'` or `mode == 'follower'`.
+    /// The list that is sorted by `mode != 'leader'` or `mode == 'follower'`, which puts the leader first.
     fileprivate var sortedLeaderFirst: CELNode? {
         guard case .macro(let macro) = self.kind, macro.name == .sortBy,
             case .binary(let comparison, _, let mode)? = macro.body?.kind, case .literal(.string(let word)) = mode.kind
@@ -177,7 +178,7 @@ extension RuleRegion.Action {
         return !self.known.origins(of: loop.syntax.elements).isDisjoint(with: selections)
     }
 
-    /// The selection all of whose nodes are targets, at once or one after the other.
+    /// Returns the selection whose nodes are all targeted, at once or in turn.
     fileprivate func wholeSelection(_ selections: Set<String>, in region: RuleRegion) -> String? {
         guard let targets = self.syntax.targets?.nodes?.cel?.text else {
             return nil

@@ -9,7 +9,8 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// Arrows that lead where nobody wants to go: to an act on a guess, from a failure into a good end, and round and round.
+/// Lint rules for suspicious routes: acting on an unknown condition, reporting success after a failure, and endless
+/// loops.
 enum RouteRules {
     static func check(_ regions: [RuleRegion]) -> [Diagnostic] {
         regions.flatMap { region in
@@ -22,7 +23,9 @@ enum RouteRules {
         }
     }
 
-    /// A step of steps fails when one inside times out: only its own time can be up.
+    /// Warns about a timeout route that cannot be taken.
+    ///
+    /// A compound step fails if a nested step times out, and times out only at its own deadline.
     private static func neverTimesOut(_ step: StepSyntax) -> [Diagnostic] {
         switch step.verb {
         case .forEach, .parallel, .call: break
@@ -41,12 +44,12 @@ enum RouteRules {
         ]
     }
 
-    /// An act that has the loop's list for its targets, and nothing in it that could tell one iteration from another.
+    /// Warns about an action in a loop that targets the whole list and does not use the loop variable.
     private static func actsOnAllEachTime(_ region: RuleRegion) -> [Diagnostic] {
         guard let loop = region.loop, let name = loop.syntax.name?.value, let list = loop.syntax.elements?.text else {
             return []
         }
-        // Where the element has an act of its own, or decides, the other may be meant for all.
+        // If another action or a `choose` uses the element, targeting all may be intended.
         guard !region.acts.contains(where: { $0.nodes?.cel?.freeNames.contains(name) == true }),
             !region.junctions.contains(where: { if case .choose = region.steps[$0].verb { true } else { false } })
         else {
@@ -69,7 +72,7 @@ enum RouteRules {
         }
     }
 
-    /// What cannot be told must not decide, and it decides where it leads to an act.
+    /// Warns if an unknown condition leads to an action.
     private static func actOnAGuess(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         guard case .choose(let action) = region.states[index].action, case .state(let next)? = action.ifUnknown,
             case .choose(let syntax) = region.steps[index].verb, let effect = region.states[next].action.effect,
@@ -92,7 +95,9 @@ enum RouteRules {
         ]
     }
 
-    /// What a node that is well can suffer from; it bears a start, and mostly a change.
+    /// Whether the effect can harm a healthy node.
+    ///
+    /// A start, and usually a change, cannot.
     private static func isHarsh(_ effect: EffectClass) -> Bool {
         switch effect {
         case .stops, .restarts, .wipes, .movesData, .promotes, .fences: true
@@ -100,7 +105,7 @@ enum RouteRules {
         }
     }
 
-    /// A message about a failure whose next step, in the order of the file, says that all is well.
+    /// Warns about a failure notification that falls through to a step that reports success.
     private static func wrongEnd(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard case .notify(let message) = step.verb, step.next == nil, step.when == nil,
@@ -121,7 +126,7 @@ enum RouteRules {
         ]
     }
 
-    /// An act whose success runs into the step that its failure leads to.
+    /// Warns about an action whose success falls through to the step that handles its failure.
     private static func oneEndForBoth(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard step.next == nil, !step.routes.isEmpty, region.steps.indices.contains(index + 1),
@@ -144,7 +149,7 @@ enum RouteRules {
         ]
     }
 
-    /// The messages to which no arrow leads but those of outcomes that are no success.
+    /// Returns the `notify` steps that are reachable only through failure routes.
     private static func reachedByFailureAlone(_ region: RuleRegion) -> Set<Int> {
         guard region.junctions.contains(where: { if case .notify = region.steps[$0].verb { true } else { false } })
         else {
@@ -170,7 +175,7 @@ enum RouteRules {
 }
 
 extension StepSyntax {
-    /// Whether nothing comes behind it.
+    /// Whether the step always ends the run.
     fileprivate var isEnd: Bool {
         if case .finish = self.verb { self.when == nil } else { false }
     }

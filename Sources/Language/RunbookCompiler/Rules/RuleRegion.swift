@@ -7,38 +7,41 @@ import RunVocabulary
 import RunbookLanguage
 import RunbookSource
 
-/// A list of steps with what the compiler made of them.
+/// A step list with its compiled states, for the lint rules.
 struct RuleRegion {
     struct Loop {
         let step: StepSyntax
         let syntax: ForEachSyntax
-        /// Whether a failure inside leads anywhere.
+        /// Whether a failure inside it has a route.
         let isHandled: Bool
     }
 
-    /// The branch that the list is, or is in.
+    /// The parallel branch that contains the list.
     struct Branch {
         let step: StepSyntax
         let number: Int
-        /// Whether a failure inside leads anywhere.
+        /// Whether a failure inside it has a route.
         let isHandled: Bool
     }
 
     /// A step that runs a command.
     ///
-    /// A class, and with its commands read once: every rule looks at every act, and a runbook may have ten thousand.
+    /// It is a class with pre-parsed commands, because every rule visits every action and a runbook may have ten
+    /// thousand.
     final class Action {
         let index: Int
         let step: StepSyntax
         let syntax: RunSyntax
         let effect: EffectClass
         let commands: [Command]
-        /// Its targets; of an undo that names none, those of what it undoes.
+        /// Its targets.
+        ///
+        /// An undo without targets has those of the step that it undoes.
         var nodes: ExpressionSyntax?
         let known: StepTypes
-        /// Whether something may stand in the commands that a rule looks for by its text.
+        /// Whether the commands may contain a substring that some rule searches for.
         let isMarked: Bool
-        /// Whether one of the commands is a program that a rule knows by its name.
+        /// Whether one of the commands runs a program that some rule knows.
         let isFamiliar: Bool
 
         init(
@@ -60,12 +63,12 @@ struct RuleRegion {
             self.isFamiliar = self.commands.contains(where: \.isFamiliar)
         }
 
-        /// The commands as they would be typed, one in a line.
+        /// The commands as text, one per line.
         var typed: String {
             self.commands.map { $0.words.text }.joined(separator: "\n")
         }
 
-        /// What it does to a service, by `service:` or by a service manager that it calls.
+        /// Returns its effect on a service, through `service:` or a service manager command.
         func effect(onService name: String) -> EffectClass? {
             if case .service(let service, _)? = self.syntax.command {
                 return service.value == name ? self.effect : nil
@@ -74,17 +77,17 @@ struct RuleRegion {
             return index.flatMap { self.commands[$0].known?.effect }
         }
 
-        /// Whether the text stands in the commands as they would be typed; it must be one of ``SubstringPrefilter/rules``.
+        /// Whether the commands contain a substring, which must be registered in ``SubstringPrefilter/rules``.
         func holds(_ mark: StaticString) -> Bool {
             self.isMarked && self.typed.holds(mark)
         }
     }
 
-    /// A simple command with what is known of it.
+    /// A simple command and its known effect.
     struct Command {
         let words: [ShellWord]
         let span: SourceSpan
-        /// The name of the program, behind `sudo` and its like; nothing when there is none.
+        /// The program's name after prefixes such as `sudo`, or `nil` if there is none.
         let program: String?
         /// The program and its arguments.
         let bare: ArraySlice<ShellWord>
@@ -106,10 +109,10 @@ struct RuleRegion {
                 }
         }
 
-        /// How far commands are looked for in commands.
+        /// The maximum depth of nested commands.
         private static let depthLimit = 3
 
-        /// The commands that it hands on, such as what `ssh` is to do on another host.
+        /// The nested commands, such as the one that `ssh` runs on another host.
         var inside: [Command] { self.inside(Self.depthLimit) }
 
         private func inside(_ depth: Int) -> [Command] {
@@ -123,14 +126,14 @@ struct RuleRegion {
         }
     }
 
-    /// A step that calls another runbook, with what that one does.
+    /// A step that calls another runbook, with a summary of that runbook.
     struct Call {
         let index: Int
         let step: StepSyntax
         let effects: Set<EffectClass>
-        /// Whether it looks at something anywhere.
+        /// Whether it contains any probe.
         let looks: Bool
-        /// Whether it takes down members of a quorum that it names itself.
+        /// Whether it takes down members of a quorum that it selects itself.
         let takesDownMembers: Bool
 
         init(index: Int, step: StepSyntax, _ action: CallAction, among regions: [PlanRegion]) {
@@ -172,34 +175,36 @@ struct RuleRegion {
     var loop: Loop?
     var branch: Branch?
 
-    // What rules ask for is sorted out while the steps are compiled: most of them are about few of the steps, and there may be ten thousand.
+    // Steps are indexed by kind during compilation, because most rules concern few of up to ten thousand steps.
 
     private(set) var acts: [Action] = []
-    /// What the acts do, all in all.
+    /// The effects of all actions.
     private(set) var effects: Set<EffectClass> = []
-    /// The steps that wait, those that ask people, those that tell them and say what happens if they cannot, and those that hold steps.
+    /// The indices of the waits, the gates, the `notify` steps with failure routes, and the compound steps.
     private(set) var waits: [Int] = []
     private(set) var gates: [Int] = []
     private(set) var routedMessages: [Int] = []
     private(set) var groups: [Int] = []
     private(set) var calls: [Call] = []
     private(set) var requests: [(step: StepSyntax, syntax: RequestSyntax)] = []
-    /// The steps that run a command to look, or ask for a page.
+    /// The steps that probe with a command or an HTTP request.
     private(set) var probing: [StepSyntax] = []
-    /// The probes, and the steps that choose, tell people or say where an outcome leads.
+    /// The indices of the probes, and of the steps that choose, notify or have explicit routes.
     private(set) var probes: [Int] = []
     private(set) var junctions: [Int] = []
-    /// The steps with a deadline, and those that say how they are undone.
+    /// The steps with a deadline, and those with an undo.
     private(set) var hurried: [StepSyntax] = []
     private(set) var undoable: [StepSyntax] = []
-    /// The steps with a condition that reads a step which does not stand above them.
+    /// The steps with a condition that reads a step that does not precede them.
     private(set) var readingAhead: [Int] = []
 
     init(steps: [StepSyntax]) {
         self.steps = steps
     }
 
-    /// Sorts in the step that has just been compiled; among the regions are those of a runbook that it calls.
+    /// Indexes the step that was just compiled.
+    ///
+    /// `regions` includes those of a runbook that it calls.
     mutating func add(_ action: PlanAction, _ scope: RegionScope, known: StepTypes, regions: [PlanRegion]) {
         let index = scope.current
         let step = self.steps[index]
@@ -239,10 +244,10 @@ struct RuleRegion {
         }
     }
 
-    /// Whether the step around it says what happens when it fails.
+    /// Whether the enclosing step has a route for its failure.
     var isHandled: Bool { self.loop?.isHandled ?? false || self.branch?.isHandled ?? false }
 
-    /// Only with those steps that do something by themselves for which the answer is yes.
+    /// Returns a copy with only the simple steps that match the predicate.
     func keeping(_ isKept: (StepSyntax) -> Bool) -> Self {
         var region = self
         region.acts.removeAll { !isKept($0.step) }
@@ -251,7 +256,9 @@ struct RuleRegion {
         return region
     }
 
-    /// The states that can be come to without having passed one of the given kind: passed is what succeeded and could not be skipped.
+    /// Returns the states that are reachable without passing a matching step.
+    ///
+    /// Passing means succeeding without being skippable.
     func reachable(withoutPassing isPassage: (Int) -> Bool) -> StateSet {
         guard !self.states.isEmpty else {
             return StateSet(count: 0)
@@ -259,7 +266,7 @@ struct RuleRegion {
         return self.graph(withoutPassing: isPassage).reachable(from: 0)
     }
 
-    /// The states that come after a success of the given one, without having passed another of a kind.
+    /// Returns the states that are reachable after `start` succeeds, without passing a matching step.
     func reachable(after start: Int, withoutPassing isPassage: (Int) -> Bool) -> StateSet {
         guard case .state(let first) = self.states[start].routes.succeeded else {
             return StateSet(count: self.states.count)
@@ -281,12 +288,12 @@ struct RuleRegion {
 }
 
 extension RunSyntax {
-    /// Its simple commands and those that they hand on, with what is known of each.
+    /// Its simple commands and their nested commands, with their known effects.
     var knownCommands: [RuleRegion.Command] {
         var commands: [RuleRegion.Command] = []
         for (words, span) in self.commands {
             var command = RuleRegion.Command(words: words, span: span)
-            // `xargs` hands on what lies in the folder that `find` has gone through.
+            // `xargs` after `find` operates on the directory that `find` searched.
             if command.program == "xargs", let last = commands.last, last.program == "find" {
                 command = RuleRegion.Command(words: words + last.bare.dropFirst().prefix(1), span: span)
             }
@@ -296,7 +303,7 @@ extension RunSyntax {
         return commands
     }
 
-    /// The simple commands of a `command:` or `script:`, with where each stands.
+    /// The simple commands of a `command:` or `script:`, with their positions.
     var commands: [(words: [ShellWord], span: SourceSpan)] {
         switch self.command {
         case nil, .service: return []
@@ -311,7 +318,9 @@ extension RunSyntax {
         }
     }
 
-    /// A list of words is one command, and what `sh -c` gets are several.
+    /// Splits a word list into commands.
+    ///
+    /// It is one command unless it passes a script to `sh -c`.
     static func commands(in words: [TemplateSyntax]) -> [(words: [ShellWord], span: SourceSpan)] {
         guard let first = words.first, let last = words.last else {
             return []
@@ -335,7 +344,7 @@ extension RunSyntax {
 }
 
 extension [ShellWord] {
-    /// As they would be typed.
+    /// The words joined by spaces.
     var text: String {
         self.map(\.text).joined(separator: " ")
     }

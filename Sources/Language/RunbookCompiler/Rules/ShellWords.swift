@@ -8,9 +8,10 @@ struct ShellWord: Hashable, Sendable {
     var range: Range<Int>
 }
 
-/// Splits a script into its simple commands: enough to recognise what an expert would stop at, not a shell.
+/// Splits a script into simple commands, accurately enough for the lint rules.
 ///
-/// Quotes, comments, `;`, `&`, `|`, newlines, parentheses and texts that `cat` or `tee` write down are understood; nothing is expanded.
+/// It understands quotes, comments, `;`, `&`, `|`, newlines, parentheses and the here-documents of `cat` and `tee`. It
+/// expands nothing.
 struct ShellScanner {
     private let bytes: [UInt8]
     private var position = 0
@@ -59,7 +60,7 @@ struct ShellScanner {
         self.position + 1 < self.bytes.count ? self.bytes[self.position + 1] : nil
     }
 
-    /// The line that ends the here-document of the command just read, if that is only written down: a shell would carry it out.
+    /// The delimiter of the last command's here-document, if that is only data and not executed by a shell.
     private var endOfWrittenText: [UInt8]? {
         guard ["cat", "tee"].contains(KnownCommand.withoutPrefix(self.words).first?.text),
             let index = self.words.firstIndex(where: { $0.text.hasPrefix("<<") && !$0.text.hasPrefix("<<<") })

@@ -1,11 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Rules out, in one pass over a command, that any of many texts stands in it.
+/// A prefilter that checks in one pass whether a command can contain any of many substrings.
 ///
-/// Rules look for some twenty texts in every command, and nearly no command has one of them.
+/// The rules search every command for about twenty substrings, and almost no command contains one.
 struct SubstringPrefilter: Sendable {
-    /// For each hash of four bytes whether some text begins with such four.
+    /// Whether some substring starts with four bytes that have this hash.
     private let beginnings: [Bool]
 
     init(_ marks: [StaticString]) {
@@ -19,7 +19,9 @@ struct SubstringPrefilter: Sendable {
         self.beginnings = beginnings
     }
 
-    /// Everything that ``RuleRegion/Action/holds(_:)`` is asked for; the first four bytes of each stand in one word.
+    /// The filter for all arguments of ``RuleRegion/Action/holds(_:)``.
+    ///
+    /// The first four bytes of each must lie within one word.
     static let rules = SubstringPrefilter(CommandRules.marks + CommonMistakeRules.marks)
 
     private static let hashBits = 14

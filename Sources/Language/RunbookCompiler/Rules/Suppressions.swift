@@ -4,17 +4,17 @@
 package import RunbookSource
 package import RunbookYAML
 
-/// Warnings that an author has read and answered: `# selfheal: allow RB0412 because the lab has one node`.
+/// Applies suppression comments, such as `# selfheal: allow RB0412 because the lab has one node`.
 ///
-/// The comment stands at the end of the line that the warning points at, or on lines of its own right above it. It needs a reason, because
-/// the next reader will ask for it; and one that silences nothing is told, because what it was written for has gone.
-/// In a script it silences lines of that script; in any other text it is no comment.
+/// The comment goes at the end of the warning's line, or on its own lines directly above. It must give a reason, and an
+/// unused one is reported. Inside a script it applies to that script's lines. Inside any other string it is not a
+/// comment.
 package enum Suppressions {
     private static let marker = "# selfheal:"
 
-    /// What is left to be said, in source order.
+    /// Returns the remaining diagnostics in source order.
     ///
-    /// Errors cannot be silenced. The root tells comments from texts.
+    /// Errors cannot be suppressed. The YAML root is used to distinguish comments from strings.
     package static func apply(
         to diagnostics: [Diagnostic],
         in file: SourceFile,
@@ -25,14 +25,14 @@ package enum Suppressions {
             return diagnostics
         }
         let (left, used) = self.apply(found.silences, to: diagnostics)
-        // With an error in the file the warnings were not all looked for, so none is known to be missing; nor is one that takes another file.
+        // Do not report unused suppressions if errors prevented some checks, or for warnings that need another file.
         let unused = found.silences.filter { silence in
             !diagnostics.hasErrors && !used.contains(silence.span) && !self.misfits.contains(silence.code)
         }
         return (left + found.mistakes + unused.map { .idleSilence($0.code, at: $0.span) }).inSourceOrder()
     }
 
-    /// What is left of warnings that come to be known later, when the file is held against a configuration.
+    /// Applies the suppressions to the warnings from a later check against a configuration.
     package static func applyAgain(
         to diagnostics: [Diagnostic],
         in file: SourceFile,
@@ -64,9 +64,9 @@ package enum Suppressions {
 
     private struct Silence {
         let code: Diagnostic.Code
-        /// Of the code in the comment.
+        /// The position of the code in the comment.
         let span: SourceSpan
-        /// The line whose warnings it silences.
+        /// The line whose warnings it suppresses.
         let line: Int
     }
 
@@ -77,7 +77,7 @@ package enum Suppressions {
         }
         var silences: [Silence] = []
         var mistakes: [Diagnostic] = []
-        // Comments on lines of their own wait for the line that they are about, those of a script up to its end.
+        // A comment on its own line applies to the next code line. In a script, it applies only up to the script's end.
         var waiting: [(code: Diagnostic.Code, span: SourceSpan, end: Int)] = []
         var offset = 0
         for (index, line) in file.text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
@@ -108,7 +108,7 @@ package enum Suppressions {
         return (silences, mistakes)
     }
 
-    /// Where a comment of ours begins in a line, and where the text ends for which it can speak.
+    /// Finds a suppression comment in a line, and the end of the text that it can apply to.
     private static func marker(
         in line: Substring,
         offset: Int,
@@ -128,7 +128,7 @@ package enum Suppressions {
 }
 
 extension YAMLNode {
-    /// The text in which a character of the file stands; nothing for one of a comment.
+    /// Returns the string that contains a file offset, or `nil` if the offset is in a comment.
     fileprivate func text(at offset: Int, isScript: Bool = false) -> (isScript: Bool, end: Int)? {
         guard self.span.utf8Range.contains(offset) else {
             return nil
@@ -146,14 +146,14 @@ extension YAMLNode {
     }
 }
 
-/// What stands behind the marker: `allow RB0412, RB0413 because …`.
+/// The parsed text after the marker, such as `allow RB0412, RB0413 because …`.
 private struct SuppressionComment {
     private(set) var codes: [(code: Diagnostic.Code, range: Range<Int>)] = []
     private(set) var mistake: ParseError?
 
     struct ParseError {
         let message: String
-        /// Of the word to blame; without one it is the whole comment.
+        /// The range of the offending word, or `nil` for the whole comment.
         var range: Range<Int>?
         var slip: Diagnostic.Typo?
     }

@@ -8,13 +8,13 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// Time that things take, and how often they may be tried.
+/// Lint rules about timeouts and retries.
 enum TimeRules {
-    /// What a broker may need to flush its logs and hand over what it leads.
+    /// The time that a broker may need to flush its logs and transfer leadership.
     private static let gentleStop = Milliseconds.minutes(5)
-    /// The time limit of a command that has none of its own.
+    /// The timeout of a command that sets none.
     private static let usual = Milliseconds.minutes(1)
-    /// Restarts of one node that a person would still let pass.
+    /// The maximum reasonable number of restarts of one node.
     private static let mostRestarts = 3
 
     static func check(_ act: RuleRegion.Action) -> [Diagnostic] {
@@ -101,7 +101,7 @@ enum TimeRules {
         )
     }
 
-    /// A wait whose condition would have to hold for longer than it may wait.
+    /// Warns about a wait whose condition must hold for longer than its timeout.
     private static func tooManyLooks(_ region: RuleRegion, _ index: Int) -> [Diagnostic] {
         let step = region.steps[index]
         guard case .wait(let syntax) = step.verb, let looks = syntax.consecutive,
@@ -125,7 +125,7 @@ enum TimeRules {
         ]
     }
 
-    /// Time that the run, or the step, does not have.
+    /// Warns about a duration that exceeds the deadline of the run or the step.
     private static func beyondDeadline(_ step: StepSyntax, _ rules: LintRules) -> [Diagnostic] {
         let timeout: Spanned<Milliseconds>? =
             switch step.verb {
@@ -149,7 +149,7 @@ enum TimeRules {
         ]
     }
 
-    /// A wait that fails while nobody is told and nothing is tidied up.
+    /// Warns about a wait that can fail without any notification or cleanup.
     private static func waitsIntoNothing(_ region: RuleRegion, _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.onFailure == nil, rules.syntax.finally == nil, !region.isHandled else {
             return []
@@ -199,7 +199,9 @@ enum TimeRules {
         }
     }
 
-    /// Two runs on one cluster can each be right and together take it down.
+    /// Warns about a missing lock.
+    ///
+    /// Two runs can each be correct and still take the cluster down together.
     private static func lockless(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.syntax.locks.isEmpty, rules.startsByItself,
             let act = regions.lazy.flatMap(\.acts).first(where: { $0.effect.changesTheWorld })

@@ -9,12 +9,14 @@ import RunbookSource
 
 private typealias Code = Diagnostic.Code
 
-/// What is taken for granted: that a broker which is silent is dead, that clients do not mind, that it is the right cluster, that a message
-/// arrives, that it has been tried.
+/// Lint rules about unchecked assumptions: that a silent broker is dead, that clients are unaffected, that this is the
+/// right cluster, that a notification arrives, and that the runbook was verified.
 enum TrustRules {
-    /// Reading logs after an unclean end takes as long as this, and longer on large disks.
+    /// The time that log recovery takes after an unclean shutdown.
+    ///
+    /// It is longer on large disks.
     private static let recovery = Milliseconds.minutes(30)
-    /// Of one list of steps; what more there are is not looked at.
+    /// The maximum number of notifications to check in one step list.
     private static let mostMessages = 50
 
     static func check(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
@@ -27,9 +29,11 @@ enum TrustRules {
 
     // MARK: Recovery
 
-    /// A wait for a broker whose end leads to another restart: the recovery of its logs begins anew each time, and never ends.
+    /// Warns about a wait for a broker whose timeout leads to another restart.
+    ///
+    /// Each restart begins log recovery again, so it never finishes.
     private static func cutRecovery(_ region: RuleRegion, _ brokers: Set<String>) -> [Diagnostic] {
-        // Where nothing is done twice, nothing is cut short again and again.
+        // Without a backward jump, nothing is repeated.
         guard !brokers.isEmpty, region.graph.jumpsBack else {
             return []
         }
@@ -39,7 +43,7 @@ enum TrustRules {
         guard !restarts.isEmpty else {
             return []
         }
-        // Two states of one number come to each other.
+        // Two states with the same cycle number can reach each other.
         let cycles = region.graph.cycles()
         for index in region.waits {
             let step = region.steps[index]
@@ -66,7 +70,7 @@ enum TrustRules {
 
     // MARK: Clients
 
-    /// Brokers are rolled, and nobody looks at those whom it is for.
+    /// Warns about a rolling restart of brokers that never checks the effect on clients.
     private static func rollWithoutClients(
         _ region: RuleRegion,
         _ brokers: Set<String>,
@@ -92,11 +96,11 @@ enum TrustRules {
         ]
     }
 
-    // MARK: Messages
+    // MARK: Notifications
 
-    /// A message that cannot be delivered keeps a repair from being made.
+    /// Warns if a failed notification prevents a repair.
     private static func hostageOfMail(_ region: RuleRegion) -> [Diagnostic] {
-        // Each asks where it leads, and a list may have ten thousand.
+        // Each check traverses the graph, and a list may have ten thousand steps.
         region.routedMessages.prefix(self.mostMessages).compactMap { index in
             let step = region.steps[index]
             guard let route = step.routes.first(where: { $0.outcome == .failed }),
@@ -133,7 +137,8 @@ enum TrustRules {
 
     // MARK: Identity
 
-    /// Epochs are compared, and those of two clusters have nothing to do with one another.
+    /// Warns about comparing epochs without checking the cluster id, because the epochs of different clusters are
+    /// unrelated.
     private static func strangeCluster(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         let members = rules.selections(ofRole: RoleTraits.zookeeper.name)
         guard !members.isEmpty else {
@@ -162,9 +167,9 @@ enum TrustRules {
         return []
     }
 
-    // MARK: Rehearsal
+    // MARK: Verification
 
-    /// What acts by itself, and of which nothing has been proved.
+    /// Warns about an automatic runbook that declares no properties.
     private static func untried(_ regions: [RuleRegion], _ rules: LintRules) -> [Diagnostic] {
         guard rules.plan.autonomy == .automatic, rules.syntax.properties.isEmpty, rules.startsByItself,
             let autonomy = rules.syntax.autonomy, rules.acts(regions)
@@ -205,7 +210,7 @@ extension StepSyntax {
         }
     }
 
-    /// Whether it looks with a program or an address of the site: what the product itself says of its health is not meant.
+    /// Whether it probes a site-specific program or URL, as opposed to the product's own health check.
     fileprivate var asksSomethingOfTheSite: Bool {
         switch self.question {
         case .ssh, .http: return true

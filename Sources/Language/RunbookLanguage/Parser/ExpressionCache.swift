@@ -4,14 +4,16 @@
 import CELExpressions
 import RunbookYAML
 
-/// Remembers the expressions and templates of a file by their texts.
+/// Caches a file's parsed expressions and templates by their text.
 ///
-/// A long runbook says `targets: brokers` a thousand times: what is written the same is parsed once, and shared.
+/// A long runbook may repeat `targets: brokers` a thousand times, which is parsed once and shared.
 final class ExpressionCache {
     private var expressions: [String: CELExpression] = [:]
     private var templates: [String: CELTemplate] = [:]
 
-    /// No more than these are kept, and none that is longer: a text that long is not written twice.
+    /// The maximum number of entries and the maximum text length.
+    ///
+    /// Longer texts are unlikely to repeat.
     private static let limit = 4_096
     private static let longest = 256
 
@@ -45,7 +47,7 @@ final class ExpressionCache {
 }
 
 extension DiagnosticSink {
-    /// Parses an expression, or finds it among those that were parsed.
+    /// Parses an expression, or returns the cached result.
     func parseExpression(_ text: String) -> (CELExpression?, [CELProblem]) {
         (self.memory as? ExpressionCache)?.expression(text) ?? CELExpression.parse(text)
     }

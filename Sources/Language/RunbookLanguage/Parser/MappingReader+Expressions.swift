@@ -6,9 +6,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What only a runbook has: durations, shares of targets, expressions and templates.
+/// Reads runbook-specific values: durations, target counts, expressions and templates.
 extension MappingReader {
-    /// A duration that is wrong is reported and read as a second, so that nobody takes it for missing.
+    /// Reads a duration.
+    ///
+    /// An invalid one is reported and read as one second, so that it is not also reported as missing.
     mutating func duration(_ key: String) -> Spanned<Milliseconds>? {
         guard let node = self.take(key) else {
             return nil
@@ -25,8 +27,9 @@ extension MappingReader {
         return Spanned(duration, at: text.span)
     }
 
-    /// A duration longer than none: without a time between two looks a condition would be asked for without rest, and without a timeout nothing
-    /// would be done.
+    /// Reads a positive duration.
+    ///
+    /// A zero interval would poll without pause, and a zero timeout would allow nothing.
     mutating func interval(_ key: String) -> Spanned<Milliseconds>? {
         guard let duration = self.duration(key) else {
             return nil
@@ -81,7 +84,7 @@ extension MappingReader {
         return ExpressionSyntax(scalar: scalar, cel: cel)
     }
 
-    /// Says what is wrong with an expression, and the same of a text with expressions in it.
+    /// Reports the problems of an expression or template.
     private func report(_ problems: [CELProblem], in scalar: YAMLScalar) {
         guard !problems.isEmpty, let end = problems.lazy.compactMap({ Self.lineBreak(ending: $0, in: scalar) }).first
         else {
@@ -90,11 +93,11 @@ extension MappingReader {
             }
             return
         }
-        // The quotes behind it are those of another text then, and all that follows is wrong, too.
+        // The later quotes then pair up wrongly, so all further problems are follow-up errors.
         self.sink.report(.brokenByEscape(at: scalar.span(ofUTF8Range: end..<end + 1)))
     }
 
-    /// Where a `\n` of YAML's double quotes has become a line break, and cut a text in the expression off.
+    /// Finds a `\n` in a double-quoted YAML scalar that became a line break inside a CEL string.
     private static func lineBreak(ending problem: CELProblem, in scalar: YAMLScalar) -> Int? {
         let bytes = Array(scalar.text.utf8)
         let (start, end) = (problem.range.lowerBound, problem.range.upperBound)
@@ -106,7 +109,7 @@ extension MappingReader {
         return end
     }
 
-    /// What stands in `${{ … }}` or `{{ … }}`, where that is the whole text.
+    /// Returns the content of `${{ … }}` or `{{ … }}` if that is the whole text.
     private static func withoutMarks(_ text: String) -> String? {
         let opened = text.drop { $0 == "$" }
         guard opened.hasPrefix("{{"), opened.hasSuffix("}}") else {
@@ -116,7 +119,7 @@ extension MappingReader {
         return String(inner.drop { $0 == " " }.reversed().drop { $0 == " " }.reversed())
     }
 
-    /// A text in which nothing is put in, and which says so to whoever expects it.
+    /// Reads a text that is not interpolated, and reports any attempt at interpolation.
     mutating func plainText(_ key: String) -> Spanned<String>? {
         self.plain(self.text(key), key)
     }
@@ -156,7 +159,7 @@ extension MappingReader {
         guard case .sequence(let elements) = node.kind else {
             let help = "write [systemctl, restart, kafka]; each element is passed unchanged, without a shell"
             self.sink.report(.wrongShape("'\(key)'", needed: "a list of words", found: node, help: help))
-            // It is a command all the same, and what else it lacks is told, too.
+            // Still treat it as a command, so that its other errors are reported too.
             return node.isNull ? nil : self.template(node, key).map { [$0] }
         }
         var templates: [TemplateSyntax] = []

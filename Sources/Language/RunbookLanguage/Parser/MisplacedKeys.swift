@@ -5,14 +5,14 @@ import KeyTables
 import RunbookSource
 import RunbookYAML
 
-/// Keys that stand one level too deep or too high, so that they are read as if they stood where they belong.
+/// Detects keys that are one level too deep or too shallow, and reads them at their correct place.
 ///
-/// A `timeout:` inside of `wait:` would otherwise bring two messages: a key that nobody knows, and a step without a timeout.
+/// Otherwise a `timeout:` inside `wait:` would cause two messages: an unknown key and a missing timeout.
 struct MisplacedKeys {
     private enum Move {
-        /// To the keys around the one under which it stands.
+        /// Move the key out of this parent key.
         case out(of: String)
-        /// Under this key, which stands beside it.
+        /// Move the key into this sibling key.
         case into(String)
 
         var help: String {
@@ -24,7 +24,6 @@ struct MisplacedKeys {
     }
 
     private var moves: [SourceSpan: Move] = [:]
-    /// What is said of them.
     private(set) var diagnostics: [Diagnostic] = []
 
     /// Takes out of what was found what is about a key that is only misplaced.
@@ -57,7 +56,7 @@ struct MisplacedKeys {
                 self.find(strange, in: element, known)
             }
         case .mapping(let pairs):
-            /// Whether a mapping has a place for a key that stands elsewhere.
+            /// Whether a mapping accepts this key and does not have it yet.
             func lacks(_ key: String, _ mapping: YAMLNode) -> Bool {
                 known[mapping.span]?.contains(key) ?? false && mapping[key] == nil
             }
@@ -73,7 +72,7 @@ struct MisplacedKeys {
                 for inner in pair.value.mapping ?? []
                 where strange.contains(inner.key.span) && lacks(inner.key.text, node)
                     && (pair.key.text == "for_each" || !refused.contains(inner.key.text))
-                    // A step has one verb, and this is in it.
+                    // A step has only one verb, so do not move another verb out of it.
                     && !(verbs.contains(pair.key.text) && verbs.contains(inner.key.text))
                 {
                     self.moves[inner.key.span] = .out(of: pair.key.text)

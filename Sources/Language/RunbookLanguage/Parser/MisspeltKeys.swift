@@ -4,19 +4,19 @@
 import RunbookSource
 import RunbookYAML
 
-/// Keys that are nearly right, so that what stands behind them is read as what it was meant to be.
+/// Detects misspelt keys, and reads their values under the intended names.
 ///
-/// A misspelt `targets:` would otherwise bring a message for every use of a selection: one slip, one message.
+/// Otherwise a misspelt `targets:` would cause a message for every use of a selection.
 struct MisspeltKeys {
-    /// The diagnostics of the keys, each with its slip.
+    /// The diagnostics of the keys, each with its correction.
     private let misspelt: [Diagnostic]
-    /// By the place of the key.
+    /// The corrections, by key position.
     private let slips: [SourceSpan: Diagnostic.Typo]
 
-    /// A file with more slips than this is read as it stands.
+    /// A file with more typos than this is read without corrections.
     private static let limit = 50
 
-    /// - Parameter diagnostics: those of reading the tree as it stands.
+    /// Finds the misspelt keys among the diagnostics of the uncorrected tree.
     init?(_ diagnostics: [Diagnostic]) {
         let misspelt = diagnostics.filter { $0.slip != nil && Self.codes.contains($0.code.number) }
         guard !misspelt.isEmpty, misspelt.count <= Self.limit else {
@@ -27,19 +27,20 @@ struct MisspeltKeys {
         self.slips = Dictionary(places) { first, _ in first }
     }
 
-    /// A key that nobody knows, and a step without a verb that has a key like one.
+    /// The codes for an unknown key, and for a step without a verb that has a key resembling one.
     private static let codes: Set<UInt16> = [102, 112]
 
-    /// What is said of the slips, with what makes one mistake with them taken from the mistakes of the tree that was meant.
+    /// Returns the typo diagnostics, merged with the related diagnostics that it removes from `others`.
     ///
-    /// What stands in a step whose verb goes by another name elsewhere is left for later: its keys would have other names, too.
+    /// Errors inside a step that uses another tool's verb name are deferred, because its keys would have other names
+    /// too.
     func diagnostics(taking others: inout [Diagnostic], in root: YAMLNode) -> [Diagnostic] {
         let verbs = self.misspelt.filter {
             $0.code.number == 112 && $0.slip.map { DidYouMean.isSynonym($0.written) } ?? false
         }
         let guessed = verbs.isEmpty ? [] : self.steps(in: root, atKeys: Set(verbs.map(\.span)))
         others.removeAll { other in self.misspelt.contains(other) || guessed.contains { $0.contains(other.span) } }
-        // A value of the wrong shape was written for the key that is not there: what it should be is a part of the cure.
+        // If the value also has the wrong shape for the intended key, add that to the fix.
         return self.misspelt.map { diagnostic in
             guard let slip = diagnostic.slip, let value = self.value(ofKeyAt: diagnostic.span, in: root),
                 let index = others.firstIndex(where: { $0.code.number == 101 && $0.span == value })
@@ -76,7 +77,7 @@ struct MisspeltKeys {
         }
     }
 
-    /// The tree with the keys that were meant.
+    /// Returns the tree with the corrected keys.
     func corrected(_ node: YAMLNode) -> YAMLNode {
         var node = node
         switch node.kind {

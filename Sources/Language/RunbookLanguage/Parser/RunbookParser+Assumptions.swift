@@ -6,9 +6,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `assume:`, which bounds the proof of a runbook.
+/// Parses `assume:`, which bounds a runbook's verification.
 extension RunbookParser {
-    /// Each is tried for every program whose output is read.
+    /// The maximum number of assumed outputs.
+    ///
+    /// Each is tried for every command whose output is read.
     private static let printLimit = 8
 
     func assumptions(_ node: YAMLNode) -> AssumptionsSyntax? {

@@ -6,7 +6,7 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// What is looked at, and how.
+/// Parses probes.
 extension RunbookParser {
     static let probes = KeyTable.probeKinds.names
 
@@ -62,7 +62,7 @@ extension RunbookParser {
         }
     }
 
-    /// A port is named, or it is a number that there is.
+    /// Validates a port, which is a name or a number from 1 to 65535.
     private func port(_ text: Spanned<String>?, _ reader: MappingReader) -> Spanned<String>? {
         if let text, let number = Int(text.value), !(1...65_535).contains(number) {
             self.sink.report(.outOfRange("port", number, 1...65_535, at: text.span))
@@ -70,7 +70,8 @@ extension RunbookParser {
         return reader.plain(text, "port")
     }
 
-    /// Keys of a probe that stand beside where it should be, as in `probe: { targets: brokers, port: 9092 }`, and what was meant.
+    /// Detects probe keys without their probe kind, as in `probe: { targets: brokers, port: 9092 }`, and suggests the
+    /// correct form.
     private static func strayKeys(_ reader: inout MappingReader) -> (meant: String, span: SourceSpan)? {
         let owners = [
             ("http", ["url", "path", "port"]), ("tcp", ["port"]), ("zookeeper", ["ask"]), ("ssh", ["command"]),

@@ -60,7 +60,7 @@ extension RunbookParser {
         return ExpressionSyntax(scalar: scalar, cel: CELExpression.parse("duration('\(length.count)ms')").0)
     }
 
-    /// What undoes a step: an act without a name of its own.
+    /// Parses a step's undo, which is an action without its own name.
     func undo(_ node: YAMLNode, of name: Spanned<String>?) -> StepSyntax? {
         let what = name.map { "the undo of '\($0.value)'" } ?? "'undo'"
         let help = "give the reverse action: 'undo: { run: { service: kafka, do: start } }'"

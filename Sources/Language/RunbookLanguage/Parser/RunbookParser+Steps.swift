@@ -23,7 +23,7 @@ extension RunbookParser {
         if elements.isEmpty {
             self.sink.report(.noSteps(in: what, at: node.span))
         }
-        // Steps are large: each time the list outgrew its room, all of them would be moved.
+        // Reserve capacity, because steps are large and reallocation would move all of them.
         var steps: [StepSyntax] = []
         steps.reserveCapacity(elements.count)
         for element in elements {
@@ -52,7 +52,7 @@ extension RunbookParser {
         }
         let keys = self.commonKeys(from: &reader)
         if keys.hasTimeout, let given = verb, case .approve(var approve) = given.value {
-            // That it stands in the wrong place is said once.
+            // Report the misplaced timeout only once.
             approve.isTimeoutMisspelt = true
             verb = Spanned(.approve(approve), at: given.span)
         }
@@ -66,7 +66,7 @@ extension RunbookParser {
             own.undoKey = undo.key.span
         }
         own.strangeWords = reader.strangeWords
-        // The keys of a step whose verb is unknown would all be unknown too: one mistake, one message.
+        // If the verb is unknown, all its keys would be too, so report only the verb.
         reader.finish(reportingUnknownKeys: verb != nil)
         return StepSyntax(name: name ?? Spanned("", at: node.span), span: node.span, verb: verb, keys: keys, own: own)
     }
@@ -107,7 +107,7 @@ extension RunbookParser {
             }
             let help = "'expect_targets' counts the nodes in 'targets'; write both, or neither"
             self.sink.report(.missingKey("targets", in: reader.what, at: expected.span, help: help))
-            // A command that runs here needs none.
+            // A local command needs no targets.
             return reader.keySpan("local") == nil
                 ? TargetsSyntax(nodes: nil, span: expected.span, expected: expected) : nil
         }

@@ -9,14 +9,14 @@ import RunbookYAML
 
 extension RunbookParser {
     private static let kinds = ["condition", "alert", "webhook", "cron"]
-    /// What only some triggers have.
+    /// The keys that only some trigger kinds accept.
     private static let keys: [(name: String, of: Set<String>)] = [
         ("for", ["condition"]), ("times", ["condition", "alert", "webhook"]), ("labels", ["alert", "webhook"]),
         ("parameters", ["condition", "alert", "webhook"]),
         ("timezone", ["cron"]), ("catch_up", ["cron"]),
     ]
 
-    /// A condition that we look at ourselves, a time, or an alert or a webhook that is sent to us.
+    /// Parses a condition, cron, alert or webhook trigger.
     func trigger(_ node: YAMLNode, _ syntax: inout RunbookSyntax) {
         guard var reader = MappingReader(node, what: "a trigger", keys: .trigger, sink: self.sink) else {
             return
@@ -73,7 +73,7 @@ extension RunbookParser {
         }
     }
 
-    /// What calls off a trigger of the kind `trigger`.
+    /// Parses the inhibit rule (`unless`) of a trigger of the kind `trigger`.
     private func callOff(_ node: YAMLNode, of trigger: String?) -> InhibitorSyntax? {
         let example = "write unless: { alert: KafkaBrokerUp, within: 5m }"
         guard var reader = MappingReader(node, what: "'unless'", keys: .inhibitRule, sink: self.sink, help: example)
@@ -100,7 +100,7 @@ extension RunbookParser {
         return sign.flatMap { sign in within.map { InhibitorSyntax(sign: sign, within: $0) } }
     }
 
-    /// A condition has no labels, and nothing has the same ones as a trigger without any.
+    /// Rejects labels on a condition, and label matching for a trigger that has no labels.
     private func refuseLabels(_ kind: String, _ trigger: String?, _ reader: MappingReader) {
         if kind == "condition", let span = reader.keySpan("labels") {
             self.sink.report(.notForThisTrigger("labels", kind, at: span))

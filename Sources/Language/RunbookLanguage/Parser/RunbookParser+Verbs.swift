@@ -7,9 +7,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What a step does, and the keys that belong to that.
+/// Parses a step's verb and its keys.
 extension RunbookParser {
-    /// Nothing when no verb is there, which is reported; an invalid one when its body is wrong.
+    /// Parses the verb.
+    ///
+    /// Returns `nil` after reporting a missing verb, or an invalid verb if its body is wrong.
     func verb(_ reader: inout MappingReader, among verbs: [String]) -> Spanned<VerbSyntax>? {
         guard let (pair, second) = reader.choice(of: verbs) else {
             let strange = reader.unknownKeys
@@ -30,13 +32,13 @@ extension RunbookParser {
             self.sink.report(
                 .severalVerbs(word, second.text, in: reader.what, at: second.span, first: pair.key.span)
             )
-            // Whether the other keys fit cannot be said of two steps in one.
+            // With two verbs in one step, the other keys cannot be checked.
             return Spanned(.invalid, at: pair.key.span)
         }
         return Spanned(self.verb(word, pair.value, &reader) ?? .invalid, at: pair.key.span)
     }
 
-    /// For who writes a verb in one word.
+    /// Examples for the help text of a verb without a body.
     private static let examples = [
         "probe": "write probe: { targets: ensemble, zookeeper: { ask: [srvr] } }",
         "wait": "write wait: { targets: ensemble, tcp: { port: client }, until: \"result.open\" }",
@@ -62,7 +64,7 @@ extension RunbookParser {
             "'wait' repeats a probe until a condition is true; write 'pause: \($0)' for a fixed delay"
         }
         if body.scalar?.isNull ?? false {
-            // They are known now, and so no mistakes of their own.
+            // Consume these keys, so that they are not reported separately.
             let beside = step.claim(step.unknownKeys)
             let keys = beside.map { "'\($0.key.text)'" }.joined(separator: ", ")
             help = beside.isEmpty ? nil : "indent its keys: \(keys)"
@@ -107,7 +109,7 @@ extension RunbookParser {
         default:
             let text = reader.require("outcome", because: "add the run's outcome: outcome: succeeded")
                 .flatMap { reader.text($0, "outcome") }
-            // A run is cancelled by people, and by no step.
+            // Only an operator can cancel a run, so no step can finish with that outcome.
             let outcome: Spanned<RunOutcome>? = text.flatMap { reader.word($0, "outcome", besides: [.cancelled]) }
             return .finish(FinishSyntax(outcome: outcome, message: reader.template("message")))
         }
@@ -124,7 +126,7 @@ extension RunbookParser {
         return (reader.texts(key) ?? []).compactMap { reader.plain($0, key) }
     }
 
-    /// Where a list stands that is written out and has nothing in it.
+    /// Returns the position of a literal empty list.
     private func emptyList(_ key: String, _ reader: inout MappingReader) -> SourceSpan? {
         reader.take(key).flatMap { $0.sequence?.isEmpty ?? false ? $0.span : nil }
     }
@@ -258,7 +260,8 @@ extension RunbookParser {
         return choose
     }
 
-    /// Where `otherwise` or `if_unknown` leads; a second one would silently win over the first.
+    /// Reads the destination of `otherwise` or `if_unknown`, and reports a second one, which would silently override
+    /// the first.
     private func onlyAnswer(_ pair: YAMLPair, before: Spanned<String>?, _ reader: MappingReader) -> Spanned<String>? {
         if let before {
             self.sink.report(.secondAnswer(pair.key.text, at: pair.key.span, first: before.span))
@@ -314,7 +317,7 @@ extension RunbookParser {
         guard let scalar = node.scalar, !scalar.isNull else {
             return (reader.interval(key), nil)
         }
-        // Nearly all are durations, and right: what looks like one is looked at by characters only when it is not.
+        // Try the common case of a valid duration first, and inspect the characters only if that fails.
         let length = Milliseconds(text: scalar.text)
         if let length, length > .zero {
             return (Spanned(length, at: node.span), nil)

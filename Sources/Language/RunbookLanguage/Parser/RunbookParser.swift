@@ -6,19 +6,22 @@ import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// Reads a runbook's syntax tree from YAML nodes.
+/// Parses a runbook's syntax tree from YAML nodes.
 ///
-/// It finds everything that is wrong with the shape: unknown and missing keys, wrong types, words that are none of the words allowed,
-/// durations without units, expressions that do not parse. What names mean is the compiler's business.
+/// It reports all structural errors: unknown and missing keys, wrong types, invalid values, durations without units,
+/// and expression syntax errors. The compiler resolves names.
 package struct RunbookParser {
     let sink: DiagnosticSink
 
-    /// - Returns: what could be read, however wrong, and what is wrong with it; no syntax tree when not even a name was found.
+    /// Parses a runbook.
+    ///
+    /// - Returns: The syntax, even if it has errors, and the diagnostics. There is no syntax if not even a name was
+    ///   found.
     package static func parse(_ root: YAMLNode) -> (syntax: RunbookSyntax?, diagnostics: [Diagnostic]) {
         var (syntax, found, known) = self.parseAsWritten(root)
         var meant = root
         var told: [Diagnostic] = []
-        // What stands in a key that was misspelt is read once it has its name, and may have slips of its own.
+        // The content of a misspelt key is read after the correction, and may contain further typos.
         for _ in 0..<Self.readings {
             let misplaced = MisplacedKeys(&found, in: meant, known: known)
             let misspelt = MisspeltKeys(found)
@@ -93,7 +96,10 @@ package struct RunbookParser {
         }
     }
 
-    /// A setting always has a value, since the configuration need not speak of it; and it is in the plan for all to see, so it is no secret.
+    /// Parses a setting.
+    ///
+    /// It needs a default because the configuration may omit it, and it cannot be secret because it is stored in the
+    /// plan.
     private func setting(name: Spanned<String>, node: YAMLNode) -> ParameterSyntax {
         let kinds = ParameterSyntax.Kind.allCases.filter { $0 != .secret }
         let setting = self.value(.setting, name, node, "{ type: duration, default: 2m }", kinds) { reader in
@@ -252,7 +258,7 @@ package struct RunbookParser {
             return nil
         }
         guard !steps.isEmpty else {
-            // What could not be read has been reported.
+            // Unreadable entries have already been reported.
             if node.sequence?.isEmpty ?? false {
                 self.sink.report(.wrongShape("'\(key)'", needed: "a step, or a list of steps", found: node, help: nil))
             }
@@ -268,14 +274,14 @@ package struct RunbookParser {
     }
 }
 
-/// Which texts are names.
+/// The rules for valid names.
 package enum Naming {
     /// A name that expressions use: `[a-z][a-z0-9_]*`, at most 64 characters.
     package static func isName(_ text: String) -> Bool {
         self.isName(text, alsoAllowing: "_") && !self.wordsOfExpressions.contains(text)
     }
 
-    /// What looks like a name and can be none, because expressions would read it as something else.
+    /// CEL keywords, which cannot be used as names.
     package static let wordsOfExpressions: Set<String> = ["true", "false", "null", "in"]
 
     /// A runbook's name is also a file's name and may have hyphens.
@@ -283,7 +289,7 @@ package enum Naming {
         self.isName(text, alsoAllowing: "_-")
     }
 
-    /// Everything allowed is one byte long, so bytes are all that is looked at.
+    /// Checks a name by its bytes, because all allowed characters are ASCII.
     private static func isName(_ text: String, alsoAllowing extra: StaticString) -> Bool {
         guard let first = text.utf8.first, self.isLetter(first), text.utf8.count <= 64 else {
             return false

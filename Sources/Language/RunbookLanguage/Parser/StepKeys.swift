@@ -1,9 +1,11 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Which keys of a step say something beside which verbs.
+/// Defines which step keys apply to which verbs.
 package enum StepKeys {
-    /// The keys that would say nothing, and are therefore refused; an editor offers none of them.
+    /// Returns the keys that have no effect with this verb.
+    ///
+    /// The compiler rejects them, and editors do not offer them.
     package static func withoutEffect(beside verb: String) -> Set<String> {
         switch verb {
         case "run", "request": ["steps"]

@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// `parallel`: named lists of steps that are walked at the same time.
+/// A `parallel` step: named step lists that run concurrently.
 package struct ParallelSyntax: Sendable {
     package struct Branch: Sendable {
         package var name: Spanned<String>
@@ -17,15 +17,15 @@ package struct ParallelSyntax: Sendable {
     }
 
     package var branches: [Branch]
-    /// Nothing means all.
+    /// `nil` means all.
     package var join: Spanned<Join>?
 }
 
-/// `call`: another runbook, walked as one step.
+/// A `call` step, which runs another runbook.
 package struct CallSyntax: Sendable {
     package struct Argument: Sendable {
         package var name: Spanned<String>
-        /// Nothing when it could not be read, which has been reported.
+        /// `nil` if it could not be parsed, which has been reported.
         package var value: ExpressionSyntax?
     }
 
@@ -33,12 +33,12 @@ package struct CallSyntax: Sendable {
     package var arguments: [Argument]
 }
 
-/// `on_failure`: a list of steps, or a mapping that also says whether what happened is undone first.
+/// The `on_failure` section: a step list, or a mapping that can also enable undo.
 package struct FailureSyntax: Sendable {
     package var undoes: Bool
-    /// Where it says so.
+    /// The position of the `undo` key.
     package var undoKey: SourceSpan?
-    /// Nothing when there are none.
+    /// `nil` if there are no steps.
     package var steps: [StepSyntax]?
 }
 
@@ -57,7 +57,7 @@ extension StepSyntax {
 }
 
 extension RunbookSyntax {
-    /// What `call` names, in the order of the file, undoing steps included.
+    /// The names of the called runbooks in file order, including those in undo steps.
     package var calledRunbooks: [Spanned<String>] {
         var names: [Spanned<String>] = []
         func collect(_ steps: [StepSyntax]) {

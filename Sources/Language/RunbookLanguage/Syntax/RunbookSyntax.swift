@@ -6,20 +6,22 @@ package import RunVocabulary
 package import RunbookSource
 package import RunbookYAML
 
-/// A runbook as it was written: the shape is right, and every word has its place.
+/// The syntax tree of a runbook, with a valid structure and a source position for every value.
 ///
-/// What the words mean is the compiler's.
+/// The compiler gives it meaning.
 package struct RunbookSyntax: Sendable {
     package var name: Spanned<String>
     package var title: Spanned<String>?
     package var severity: Spanned<Severity>?
     package var owner: Spanned<String>?
     package var parameters: [ParameterSyntax] = []
-    /// What the configuration decides; each is written like a parameter with a default.
+    /// The settings that the configuration supplies.
+    ///
+    /// Each is written like a parameter with a default.
     package var settings: [ParameterSyntax] = []
     package var selections: [SelectionSyntax] = []
     package var triggers: [TriggerSyntax] = []
-    /// Triggers that are sent to us, and times.
+    /// The alert, webhook and cron triggers.
     package var alerts: [AlertSyntax] = []
     package var autonomy: Spanned<String>?
     package var isForMassFailure = false
@@ -48,7 +50,7 @@ package struct ParameterSyntax: Sendable {
     }
 
     package var name: Spanned<String>
-    /// Nothing when it could not be read; what is wrong with it has been reported.
+    /// `nil` if it could not be parsed, which has been reported.
     package var kind: Spanned<Kind>?
     package var values: [Spanned<String>]
     package var defaultValue: Spanned<String>?
@@ -60,16 +62,16 @@ package struct SelectionSyntax: Sendable {
     package var role: Spanned<String>?
     package var datacenter: TemplateSyntax?
     package var nodes: [TemplateSyntax]?
-    /// Whether something was wrong with it, which has been reported.
+    /// Whether it had an error, which has been reported.
     package var isIncomplete = false
 }
 
 package struct TriggerSyntax: Sendable {
     package var condition: ExpressionSyntax
-    /// What the run is given, worked out from what the condition sees.
+    /// The parameters for the run, computed from the condition's facts.
     package var parameters: [CallSyntax.Argument]
     package var holdsFor: Spanned<Milliseconds>?
-    /// How often it has to come before it starts anything.
+    /// The number of occurrences needed to start a run.
     package var times: Spanned<RateLimit>?
     package var unless: InhibitorSyntax?
     package var cooldown: Spanned<Milliseconds>?
@@ -90,12 +92,12 @@ package struct AlertSyntax: Sendable {
     }
 
     package var kind: Kind
-    /// A time has one blank between its fields.
+    /// The name, or a cron schedule with single spaces between its fields.
     package var name: Spanned<String>
     package var times: Spanned<RateLimit>?
     package var unless: InhibitorSyntax?
     package var labels: [TextPairSyntax]
-    /// Which parameter takes the value of which label.
+    /// The mapping from labels to parameters.
     package var parameters: [TextPairSyntax]
     package var timezone: Spanned<String>?
     package var catchUp: Spanned<CatchUp>?
@@ -133,7 +135,7 @@ package struct LockSyntax: Sendable {
 package enum PropertySyntax: Sendable {
     case neverStep(step: Spanned<String>, unless: ExpressionSyntax, isAboutTruth: Bool)
     case neverTogether(steps: [Spanned<String>], at: SourceSpan)
-    /// Each of the first before any of the others.
+    /// Every step in `first` must come before any step in `then`.
     case before(first: [Spanned<String>], then: [Spanned<String>])
     case atMost(downByUs: Spanned<Int>, of: Spanned<String>)
     case everyPathNotifies(channel: Spanned<String>, unless: Spanned<RunOutcome>?)
@@ -143,7 +145,7 @@ package enum PropertySyntax: Sendable {
     case possible(ends: Spanned<RunOutcome>)
 }
 
-/// What a proof assumes.
+/// The assumptions for verification.
 package struct AssumptionsSyntax: Sendable {
     package var faults: Spanned<Int>?
     package var lies: Spanned<Int>?
@@ -155,12 +157,12 @@ package struct AssumptionsSyntax: Sendable {
     package var prints: [Spanned<String>]?
 }
 
-/// An expression with the scalar it stands in, so that a place inside it is a place in the file.
+/// An expression with its YAML scalar, which maps its offsets to file positions.
 ///
-/// A class, like ``TemplateSyntax``: most places where one may stand are empty, and an empty one should take little room.
+/// Like ``TemplateSyntax``, it is a class so that the many absent expressions take little space.
 package final class ExpressionSyntax: Sendable {
     package let scalar: YAMLScalar
-    /// Nothing when it could not be parsed; its problems have been reported.
+    /// `nil` if it could not be parsed, which has been reported.
     package let cel: CELExpression?
 
     init(scalar: YAMLScalar, cel: CELExpression?) {
@@ -168,7 +170,7 @@ package final class ExpressionSyntax: Sendable {
         self.cel = cel
     }
 
-    /// What is written, right or wrong.
+    /// The source text, even if it is invalid.
     package var text: String {
         self.scalar.text
     }
@@ -177,7 +179,7 @@ package final class ExpressionSyntax: Sendable {
         self.scalar.span
     }
 
-    /// Whether it is in quotes of YAML.
+    /// Whether the YAML scalar is quoted.
     package var isQuoted: Bool {
         [.singleQuoted, .doubleQuoted].contains(self.scalar.style)
     }
@@ -187,7 +189,7 @@ package final class ExpressionSyntax: Sendable {
     }
 }
 
-/// A text with `${{ … }}` in it, with the scalar it stands in.
+/// A text with `${{ … }}` expressions, with its YAML scalar.
 package final class TemplateSyntax: Sendable {
     package let scalar: YAMLScalar
     package let cel: CELTemplate?
@@ -197,7 +199,7 @@ package final class TemplateSyntax: Sendable {
         self.cel = cel
     }
 
-    /// As it is written, with its `${{ … }}`.
+    /// The source text, including its `${{ … }}` expressions.
     package var text: String {
         self.scalar.text
     }
@@ -211,9 +213,9 @@ package final class TemplateSyntax: Sendable {
     }
 }
 
-/// A step as it was written.
+/// The syntax of one step.
 ///
-/// A class: a step is large, and is handed from hand to hand more often than anything else.
+/// It is a class because steps are large and are passed around often.
 package final class StepSyntax: Sendable {
     /// Empty when the step has none, which has been reported.
     package let name: Spanned<String>
@@ -222,9 +224,9 @@ package final class StepSyntax: Sendable {
     package let when: ExpressionSyntax?
     package let require: ExpressionSyntax?
     package let timeout: Spanned<Milliseconds>?
-    /// Whether a key looks like `timeout`, which is reported as such.
+    /// Whether a key is a misspelling of `timeout`, which has been reported.
     package let isTimeoutMisspelt: Bool
-    /// The timeout, where it is an expression.
+    /// The timeout, if it is an expression.
     package let computedTimeout: ExpressionSyntax?
     package let deadline: Spanned<Milliseconds>?
     package let retry: RetrySyntax?
@@ -233,13 +235,13 @@ package final class StepSyntax: Sendable {
     package let next: Spanned<String>?
     /// By the outcome's key, in the order written: `if_failed`, `if_timed_out`, `if_refused`, `if_in_doubt`.
     package let routes: [RouteSyntax]
-    /// What undoes it: none or one.
+    /// The undo, as a list of zero or one steps.
     package let undo: [StepSyntax]
     package let undoKey: SourceSpan?
-    /// What stands behind keys that nobody knows: one of them may have been meant to lead to a step.
+    /// The values of unknown keys, which may have been meant as jump targets.
     package let strangeWords: [String]
     package let verb: VerbSyntax
-    /// Where the verb is written.
+    /// The position of the verb.
     package let verbSpan: SourceSpan
 
     init(name: Spanned<String>, span: SourceSpan, verb: Spanned<VerbSyntax>?, keys: CommonKeys, own: OwnKeys) {
@@ -338,7 +340,7 @@ package final class VerifySyntax: Sendable {
     }
 }
 
-// Indirect: a step is copied more often than its verb is looked at.
+// Indirect, because a step is copied more often than its verb is read.
 package indirect enum VerbSyntax: Sendable {
     case probe(ProbeSyntax)
     case wait(WaitSyntax)
@@ -353,7 +355,9 @@ package indirect enum VerbSyntax: Sendable {
     case set([SetSyntax])
     case pause(ExpressionSyntax)
     case finish(FinishSyntax)
-    /// Wrong, and reported; the step stays, so that what refers to it does not seem wrong too.
+    /// An invalid verb, which has been reported.
+    ///
+    /// The step is kept, so that references to it are not reported too.
     case invalid
 
     package var word: String {
@@ -377,7 +381,7 @@ package indirect enum VerbSyntax: Sendable {
 }
 
 package struct TargetsSyntax: Sendable {
-    /// Nothing when it is no expression, which has been reported.
+    /// `nil` if it is not a valid expression, which has been reported.
     package var nodes: ExpressionSyntax?
     package var span: SourceSpan
     @OutOfLine package var expected: Spanned<ClosedRange<Int>>?
@@ -395,7 +399,7 @@ package struct RunSyntax: Sendable {
     package var command: Command?
     package var environment: [EnvironmentSyntax] = []
     package var effect: Spanned<EffectClass>?
-    /// Whether an effect was given that there is not, which has been reported.
+    /// Whether an unknown effect was given, which has been reported.
     package var hasWrongEffect = false
     @OutOfLine package var repeating: Spanned<RepeatPolicy>?
     @OutOfLine package var batch: BatchSyntax?
@@ -404,7 +408,7 @@ package struct RunSyntax: Sendable {
     package var input: TemplateSyntax?
 }
 
-/// A text for `sh`, with the scalar it stands in.
+/// A shell script, with its YAML scalar.
 package struct ScriptSyntax: Sendable {
     package let scalar: YAMLScalar
 
@@ -432,7 +436,7 @@ package struct BatchSyntax: Sendable {
     package var size: Spanned<CountSyntax>?
     /// The sizes of the first batches.
     package var ramp: [Spanned<CountSyntax>]
-    /// By what the targets are sorted; `target` is one of them.
+    /// The sort key of the targets, in which `target` is one of them.
     package var order: ExpressionSyntax?
     package var pause: Spanned<Milliseconds>?
     package var maxFailures: Spanned<CountSyntax>?
@@ -441,29 +445,31 @@ package struct BatchSyntax: Sendable {
 package struct ApproveSyntax: Sendable {
     package var message: TemplateSyntax?
     package var from: [Spanned<String>]
-    /// Where `from` is, when it is a list of texts.
+    /// The position of `from`, if it is a list of texts.
     package var fromSpan: SourceSpan?
     package var needed: Spanned<Int>?
     package var timeout: Spanned<Milliseconds>?
     package var onTimeout: Spanned<String>?
     package var channels: [Spanned<String>]
-    /// Where `channels` is, when it is a list of nobody.
+    /// The position of `channels`, if it is an empty list.
     package var emptyChannels: SourceSpan?
     package var span: SourceSpan
-    /// Whether a key looks like `timeout`, which is reported as such.
+    /// Whether a key is a misspelling of `timeout`, which has been reported.
     package var isTimeoutMisspelt = false
 }
 
 package struct NotifySyntax: Sendable {
     package var channels: [Spanned<String>]
-    /// Where `channels` is, when it is a list of nobody.
+    /// The position of `channels`, if it is an empty list.
     package var emptyChannels: SourceSpan?
     package var severity: Spanned<Severity>?
     package var message: TemplateSyntax?
 }
 
 package struct ChooseSyntax: Sendable {
-    /// Parts that are missing have been reported.
+    /// One branch.
+    ///
+    /// Any missing parts have been reported.
     package struct Branch: Sendable {
         package var when: ExpressionSyntax?
         package var next: Spanned<String>?
@@ -482,7 +488,7 @@ package struct ForEachSyntax: Sendable {
     package var elements: ExpressionSyntax?
     package var serial: Spanned<CountSyntax>?
     package var pause: Spanned<Milliseconds>?
-    /// The pause, where it is an expression.
+    /// The pause, if it is an expression.
     package var computedPause: ExpressionSyntax?
     package var stopAfterFailures: Spanned<Int>?
     package var steps: [StepSyntax]
@@ -490,7 +496,7 @@ package struct ForEachSyntax: Sendable {
 
 package struct SetSyntax: Sendable {
     package var name: Spanned<String>
-    /// Nothing when it could not be read, which has been reported.
+    /// `nil` if it could not be parsed, which has been reported.
     package var value: ExpressionSyntax?
 }
 

@@ -5,9 +5,11 @@ package import RunPlan
 package import RunVocabulary
 package import RunbookSource
 
-/// Mistakes in a configuration.
+/// Diagnostics for configuration errors.
 extension Diagnostic {
-    /// Of a key in a section that is acted upon in part, the section may say where the meaning is to be had.
+    /// Reports an unsupported key.
+    ///
+    /// For a partly supported section, the help may point to the equivalent setting.
     package static func notActedUpon(_ key: String, at span: SourceSpan) -> Self {
         let instead = UnsupportedKeys.instead[key]
         let other = instead.map { "\($0); " } ?? ""
@@ -294,7 +296,7 @@ extension Diagnostic {
         self.error(523, "the mail channel has no recipients", at: span, help: "add them: to: [oncall@example.com]")
     }
 
-    // MARK: Watching
+    // MARK: Monitoring
 
     package static func badSpan(_ key: String, _ text: String, least: Milliseconds, at span: SourceSpan) -> Self {
         self.error(

@@ -4,7 +4,7 @@
 package import RunbookSource
 import RunbookYAML
 
-/// Mistakes in what a configuration is put together from.
+/// Diagnostics for configuration layers.
 extension Diagnostic {
     package static func unreadableLayer(_ path: String, _ reason: String, at span: SourceSpan) -> Self {
         let help = "a relative path starts at the directory of the file that contains it"
@@ -115,7 +115,7 @@ extension Diagnostic {
         )
     }
 
-    /// What the file is, if it is plainly something else.
+    /// Returns a diagnostic that names the kind of file, if it is clearly not a configuration.
     static func foreign(_ root: YAMLNode) -> Self? {
         if let play = root.sequence?.first, let pair = play.pair("hosts") {
             let help = "list the hosts under 'cluster:', and turn the playbook's tasks into the steps of a runbook"

@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// What is wrong with `monitors:`, and with the names in maintenance windows.
+/// Diagnostics for `monitors:` and for the names in maintenance windows.
 extension Diagnostic {
     package static func methodForNoNode(_ method: String, _ needs: String, at span: SourceSpan) -> Self {
         Self(

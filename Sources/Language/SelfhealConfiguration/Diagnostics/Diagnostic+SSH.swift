@@ -3,7 +3,7 @@
 
 package import RunbookSource
 
-/// Mistakes in how hosts are reached.
+/// Diagnostics for SSH settings.
 extension Diagnostic {
     package static func secretInConfiguration(_ what: String, at span: SourceSpan) -> Self {
         self.ssh(

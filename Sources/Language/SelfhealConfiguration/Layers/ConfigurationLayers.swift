@@ -5,19 +5,20 @@ import KeyTables
 import RunbookSource
 import RunbookYAML
 
-/// Lays the files of a configuration one upon the other.
+/// Merges the layers of a configuration.
 ///
-/// From below: `base_config:`, what `include:` names in its order, the file itself; then, of the chosen environment, what
-/// `environments:` has for it and the file beside that bears its name; then `--set`. ``LayerMerge`` says what laying upon means.
+/// From lowest to highest precedence they are `base_config:`, the `include:` files in order, the file itself, the
+/// chosen environment's entry in `environments:`, that environment's own file, and `--set`. ``LayerMerge`` defines the
+/// merge rules.
 struct ConfigurationLayers {
-    /// Files that include files that include files.
+    /// The maximum depth of nested includes.
     static let depthLimit = 8
-    /// All files together.
+    /// The maximum total number of files.
     static let fileLimit = 64
 
-    /// Keys that say what belongs together, and so are no part of the result.
+    /// The keys that control layering, which are not part of the result.
     static let keys = ["base_config", "environments", "include"] + Self.namedEnvironments
-    /// Environments that may stand at the top by themselves.
+    /// The environments that may be top-level keys.
     static let namedEnvironments = ["development", "production", "staging"]
 
     private struct Overlay {
@@ -30,11 +31,11 @@ struct ConfigurationLayers {
     private(set) var files: [SourceFile] = []
     private(set) var sought: [String] = []
     private(set) var environment: String?
-    /// The environments for which something is said, in the order of their names.
+    /// The names of the environments that have overrides, sorted.
     var environments: [String] { self.known.sorted() }
     private var known: Set<String> = []
     private let sink = DiagnosticSink()
-    /// What YAML had to say about the files.
+    /// The YAML diagnostics of all files.
     private var syntax: [Diagnostic] = []
     private var overlays: [Overlay] = []
 
@@ -45,7 +46,7 @@ struct ConfigurationLayers {
 
     var diagnostics: [Diagnostic] { self.syntax + self.sink.diagnostics }
 
-    /// Everything that is written, with its references as they are; nothing when there is no telling what was meant.
+    /// Merges all layers without expanding references, or returns `nil` if they cannot be merged.
     mutating func assemble(_ main: YAMLDocument) -> YAMLNode? {
         self.sought.append(main.file.path)
         self.files.append(SecretKeyNames.covering(main))
@@ -70,12 +71,12 @@ struct ConfigurationLayers {
         for setting in settings.layers {
             tree = self.lay(self.withoutLayerKeys(setting), upon: tree)
         }
-        // What is missing is missing in the configuration's own file.
+        // Report missing keys against the main file.
         tree.span = root.span
         return tree
     }
 
-    /// The path by which another file would name the configuration's own.
+    /// Returns the path by which another file would refer to the main file.
     private func path(of main: YAMLDocument) -> String {
         self.folders.resolve(main.file.path.split(separator: "/").last.map { String($0) } ?? main.file.path)
     }
@@ -84,14 +85,14 @@ struct ConfigurationLayers {
         LayerMerge(sink: self.sink).merge(lower, upper, at: [])
     }
 
-    /// The same for a layer that only says what is different: what it takes away need not be there.
+    /// Merges an override layer, in which `null` may remove a key that is absent.
     private func lay(_ upper: YAMLNode, upon lower: YAMLNode) -> YAMLNode {
         LayerMerge(sink: self.sink, takesAwayWhatIsMissing: true).merge(lower, upper, at: [])
     }
 
     // MARK: One file
 
-    /// A file with what lies below it; its overlays are put aside.
+    /// Merges a file with its base and includes, and saves its environment overlays for later.
     private mutating func flatten(_ root: YAMLNode, chain: [String]) -> YAMLNode {
         guard
             var reader = MappingReader(
@@ -136,12 +137,12 @@ struct ConfigurationLayers {
         reader.take(key).flatMap { self.mapping($0, "'\(key)'") }
     }
 
-    /// The node, if it is a mapping, or a diagnostic.
+    /// Returns the node if it is a mapping, and reports it otherwise.
     private func mapping(_ node: YAMLNode, _ what: String) -> YAMLNode? {
         MappingReader(node, what: what, keys: .userDefined, sink: self.sink).map { _ in node }
     }
 
-    /// What goes above the rest and may not bring in more by itself.
+    /// Removes the layering keys from an overlay, which may not include further files.
     private func withoutLayerKeys(_ node: YAMLNode) -> YAMLNode {
         guard let pairs = node.mapping else {
             return node
@@ -177,7 +178,7 @@ struct ConfigurationLayers {
         }
     }
 
-    /// `a/./b/../c` is `a/c`, so that a file is known by whatever name it comes.
+    /// Normalizes a path such as `a/./b/../c` to `a/c`, so that a file has one name.
     private static func normal(_ path: String) -> String {
         var parts: [Substring] = []
         for part in path.split(separator: "/") where part != "." {
@@ -190,7 +191,9 @@ struct ConfigurationLayers {
         return (path.hasPrefix("/") ? "/" : "") + parts.joined(separator: "/")
     }
 
-    /// The mapping in a file; nothing where there is none, which has then been said.
+    /// Reads a file's mapping.
+    ///
+    /// The result is `nil` if it has none, which has been reported.
     private mutating func read(_ path: String) -> Result<YAMLNode?, ConfigurationSources.Unreadable> {
         if !self.sought.contains(path) {
             self.sought.append(path)
@@ -233,7 +236,7 @@ struct ConfigurationLayers {
         case .failure(let problem) where problem.isMissing: break
         case .failure(let problem): self.sink.report(.unreadableLayer(file, problem.reason, at: name.span))
         }
-        // A file may say what it is for and be all there is; who asks for an environment means a difference.
+        // A file may name its environment without any overrides, but an explicitly requested one must have some.
         guard !isThere else {
             return
         }
@@ -243,7 +246,7 @@ struct ConfigurationLayers {
         } else if !Self.namedEnvironments.contains(name.value),
             let slip = DidYouMean.slip(for: name.value, among: self.known.union(Self.namedEnvironments).sorted())
         {
-            // A slip of the pen would leave out all that is different there, and the rules of production with it.
+            // A typo would silently skip the environment's overrides, including the production checks.
             self.sink.report(
                 .nothingForEnvironment(name.value, file: file, known: self.environments, at: name.span, slip: slip)
             )
@@ -268,7 +271,7 @@ struct ConfigurationLayers {
         return name
     }
 
-    /// Lays the overlays of an environment upon the tree, those of later files last, and forgets them.
+    /// Applies and removes an environment's overlays, with those of later files last.
     private mutating func apply(_ environment: String, to tree: inout YAMLNode) -> Bool {
         let found = self.overlays.filter { $0.environment == environment }
         self.overlays.removeAll { $0.environment == environment }
@@ -278,7 +281,7 @@ struct ConfigurationLayers {
         return !found.isEmpty
     }
 
-    /// `selfheal.yaml` has `selfheal.production.yaml` beside it.
+    /// Returns the name of an environment's file, such as `selfheal.production.yaml` for `selfheal.yaml`.
     private static func overlayName(of path: String, _ environment: String) -> String {
         let name = path.split(separator: "/").last ?? "selfheal.yaml"
         guard let dot = name.lastIndex(of: "."), dot != name.startIndex else {

@@ -4,12 +4,12 @@
 package import RunbookSource
 import RunbookYAML
 
-/// What a configuration is put together from, besides its own file.
+/// The inputs of a configuration besides its main file.
 package struct ConfigurationSources: Sendable {
-    /// Why a file cannot be read.
+    /// The reason that a file cannot be read.
     package struct Unreadable: Error, Hashable, Sendable {
         package var reason: String
-        /// Whether there is no such file, which for an overlay is no mistake.
+        /// Whether the file does not exist, which is not an error for an overlay.
         package var isMissing: Bool
 
         package init(reason: String, isMissing: Bool = false) {
@@ -22,9 +22,11 @@ package struct ConfigurationSources: Sendable {
 
     /// The variables that `${NAME}` stands for.
     package var environment: [String: String]
-    /// The environment whose overlays are asked for, as `--environment` names it; without one the file may say it.
+    /// The environment from `--environment`.
+    ///
+    /// If it is `nil`, the file may name one.
     package var overlay: String?
-    /// `key.path=value`, in the order of the command line; they go above all files.
+    /// The `key.path=value` arguments in command-line order, which override all files.
     package var settings: [String]
     /// Reads a file that another one names.
     package var read: Reader
@@ -42,36 +44,38 @@ package struct ConfigurationSources: Sendable {
     }
 }
 
-/// A configuration with all that became of its files.
+/// The result of loading a configuration, with its files and diagnostics.
 package struct LoadedConfiguration: Sendable {
-    /// There when nothing is an error.
+    /// The configuration, if there are no errors.
     package var configuration: SelfhealConfiguration?
-    /// What could be read of one that has mistakes, where at least it is certain which store it means.
+    /// The readable part of a configuration with errors, if at least its store is certain.
     package var partial: SelfhealConfiguration?
-    /// The runbooks and zones that maintenance windows name, where they stand.
+    /// The runbooks and zones that maintenance windows name, with their positions.
     package var windowNames = WindowNames()
-    /// Channels that were left out, if that was wanted.
+    /// The channels that were omitted, if that was requested.
     package var incomplete: [IncompleteChannel] = []
-    /// Everything wrong with any of the files, by file and place.
+    /// The diagnostics of all files, sorted by file and position.
     package var diagnostics: [Diagnostic]
-    /// Every file that a diagnostic may be about, `--set` among them; the configuration's own first.
+    /// Every file that a diagnostic can refer to, including `--set`, with the main file first.
     package var files: [SourceFile]
-    /// The paths that were looked for, those that are not there included: whoever waits for a change waits for these.
+    /// All paths that were looked up, including missing ones.
+    ///
+    /// These are the files to watch for changes.
     package var sought: [String]
-    /// The environment whose overlays were laid upon the rest.
+    /// The environment whose overlays were applied.
     package var environment: String?
-    /// The environments for which the files say something.
+    /// The environments that have overrides.
     package var environments: [String] = []
-    /// Everything that is written, one layer upon the other, with every reference replaced that could be.
+    /// The merged tree, with all resolvable references expanded.
     var tree: YAMLNode?
-    /// The scalars of the tree that came from the environment or from a file of secrets, at least in part.
+    /// The scalars that came at least partly from the environment or from a secret file.
     var expanded: Set<SourceSpan> = []
     /// The scalars in which a secret was replaced by a reference.
     var secretSpans: Set<SourceSpan> = []
-    /// Those that should have, and could not.
+    /// The scalars whose references could not be expanded.
     var broken: Set<SourceSpan> = []
 
-    /// Whether it is about a reference that the environment here has no value for.
+    /// Whether a diagnostic concerns a reference that has no value in this environment.
     package func isAboutMissingValue(_ diagnostic: Diagnostic) -> Bool {
         self.broken.contains { $0.contains(diagnostic.span) }
     }

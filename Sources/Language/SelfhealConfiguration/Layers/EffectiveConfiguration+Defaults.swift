@@ -6,7 +6,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 
-/// What nobody wrote, and is so nevertheless.
+/// Adds the default values.
 extension EffectiveConfiguration {
     mutating func addDefaults(of configuration: SelfhealConfiguration) {
         self.root.add(.scalar(.string(configuration.inventory.clusterName), .default), at: ["cluster", "name"])
@@ -34,7 +34,7 @@ extension EffectiveConfiguration {
         }
     }
 
-    /// What comes of other tools' words stands in place of what was written.
+    /// Adds the values that follow from other tools' keys, replacing the written ones.
     private mutating func addConsequences(of configuration: SelfhealConfiguration) {
         let watch = configuration.watch
         let consequences: [(cause: String, path: [String], value: JSON)] = [
@@ -64,7 +64,9 @@ extension EffectiveConfiguration.Value {
         return members.first { $0.key == key }?.value
     }
 
-    /// Adds a value where there is none, neither under this name of the key nor under another, or in its place.
+    /// Adds a value unless the key or one of its aliases is present.
+    ///
+    /// With `replacing`, it overwrites the value.
     fileprivate mutating func add(_ value: Self, at path: ArraySlice<String>, replacing: Bool = false) {
         guard let key = path.first, case .mapping(var members) = self else {
             return

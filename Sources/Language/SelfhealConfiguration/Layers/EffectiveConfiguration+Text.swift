@@ -5,16 +5,16 @@ package import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// How it is printed: as YAML with the origins in comments, and as JSON.
+/// Prints the configuration as YAML with origins in comments, or as JSON.
 extension EffectiveConfiguration {
-    /// YAML that has the origin of every value behind it.
+    /// The YAML form, with each value's origin in a trailing comment.
     package var yaml: String {
         var writer = EffectiveWriter()
         writer.write(self.root, indent: 0)
         return writer.text
     }
 
-    /// The files, the values as they are nested, and every one of them with its origin, by its path: `cluster.nodes[0].host`.
+    /// Returns the files, the nested values, and each value's origin by a path such as `cluster.nodes[0].host`.
     package func json(of loaded: LoadedConfiguration) -> JSON {
         var values: [JSON] = []
         Self.collect(self.root, at: "", into: &values)
@@ -89,7 +89,7 @@ extension EffectiveConfiguration.Origin {
 private struct EffectiveWriter {
     private var lines: [(text: String, comment: String?)] = []
 
-    /// Comments stand below one another, unless a line is longer than this.
+    /// The maximum column for aligning comments.
     private static let widest = 60
 
     var text: String {
@@ -149,7 +149,7 @@ private struct EffectiveWriter {
         return self.isPlain(text) ? text : self.onOneLine(JSON.string(text).text)
     }
 
-    /// Whether a text needs no quotes, whoever reads it.
+    /// Whether a text is safe without quotes in any YAML parser.
     private static func isPlain(_ text: String) -> Bool {
         let scalar = YAMLScalar(text: text, style: .plain, span: .wholeFile(""))
         guard case .string = scalar.resolved, !scalar.looksAmbiguous, let first = text.utf8.first else {
@@ -159,7 +159,7 @@ private struct EffectiveWriter {
             && text.utf8.allSatisfy { Characters.isLetterOrDigit($0) || "._/@+-".utf8.contains($0) }
     }
 
-    /// What came from a file may not begin a line of its own, or turn one around.
+    /// Removes characters that could start a new line or reverse the text direction.
     private static func onOneLine(_ text: String) -> String {
         String(
             String.UnicodeScalarView(

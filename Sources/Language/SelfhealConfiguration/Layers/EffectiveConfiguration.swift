@@ -5,7 +5,7 @@ package import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// A configuration as one value, in which everything knows where it came from and no secret is left.
+/// The merged configuration, with the origin of every value and with secrets masked.
 package struct EffectiveConfiguration: Hashable, Sendable {
     package struct Origin: Hashable, Sendable {
         package enum Kind: String, Hashable, Sendable {
@@ -13,7 +13,7 @@ package struct EffectiveConfiguration: Hashable, Sendable {
             /// `--set`, or `--environment`.
             case option
             case `default`
-            /// Another key, which goes before this one.
+            /// Another key, which takes precedence over this one.
             case key
         }
 
@@ -24,7 +24,7 @@ package struct EffectiveConfiguration: Hashable, Sendable {
         package var column = 0
         /// The text with its `${NAME}` or `${file:PATH}`, if the value came from there.
         package var reference: String?
-        /// Whether what the reference names is not to be had here.
+        /// Whether the reference has no value here.
         package var isMissing = false
 
         package static let `default` = Self(kind: .default)
@@ -42,12 +42,12 @@ package struct EffectiveConfiguration: Hashable, Sendable {
     }
 
     package internal(set) var root: Value
-    /// What a configuration's secrets read as.
+    /// The placeholder for secrets.
     package static let mask = "***"
 
-    /// Nothing when there is no tree to show.
+    /// Fails if there is no tree to show.
     ///
-    /// `withDefaults` adds what nobody wrote and is so nevertheless, which is known when nothing is wrong.
+    /// `withDefaults` adds the default values, which are known only if there are no errors.
     package init?(_ loaded: LoadedConfiguration, withDefaults: Bool) {
         guard let tree = loaded.tree else {
             return nil
@@ -60,7 +60,7 @@ package struct EffectiveConfiguration: Hashable, Sendable {
     }
 }
 
-/// Reads a tree into values, and takes the secrets out.
+/// Converts a tree to values and masks its secrets.
 private struct EffectiveReading {
     let files: [String: SourceFile]
     let expanded: Set<SourceSpan>
@@ -108,7 +108,7 @@ private struct EffectiveReading {
         )
     }
 
-    /// The references in a text, without what stands around them, which may be a secret itself.
+    /// Returns only the references in a text, because the text around them may be secret.
     private static func reference(_ text: String) -> String {
         var found: [Substring] = []
         var rest = text[...]
@@ -121,7 +121,9 @@ private struct EffectiveReading {
 
     // MARK: Secrets
 
-    /// Rather one too many: what is masked here can be looked up where it was written.
+    /// Whether to mask a value.
+    ///
+    /// It errs towards masking, because the value can be looked up at its origin.
     private func isSecret(
         _ scalar: YAMLScalar,
         _ origin: EffectiveConfiguration.Origin,
@@ -130,7 +132,7 @@ private struct EffectiveReading {
         if let reference = origin.reference, reference.contains("${file:") {
             return true
         }
-        // What a variable puts into the path or the query of an address is mostly a token.
+        // A variable in the path or query of a URL is usually a token.
         if origin.reference != nil,
             let address = self.files[scalar.span.path]?.text(of: scalar.span).split(separator: "://").dropFirst().first,
             address.drop(while: { $0 != "/" && $0 != "?" }).contains("${")
@@ -138,7 +140,7 @@ private struct EffectiveReading {
             return true
         }
         let isName = scalar.text.hasPrefix("${") && scalar.text.hasSuffix("}") && origin.reference == nil
-        // The name of a variable is what is written, and tells nothing.
+        // A variable's name is not secret.
         guard !isName, !scalar.text.isEmpty else {
             return false
         }

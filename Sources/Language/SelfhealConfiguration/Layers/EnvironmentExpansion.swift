@@ -5,10 +5,10 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// Replaces `${NAME}` by what the environment says, and `${file:PATH}` by the first line of a file.
+/// Replaces `${NAME}` with an environment variable, and `${file:PATH}` with the first line of a file.
 ///
-/// A replacement is text and nothing else: it cannot bring keys or lists with it. What stands in a section that nothing reads is left alone,
-/// so that a variable which nobody needs may be missing.
+/// A replacement is plain text and cannot add keys or lists. Unsupported sections are not expanded, so their variables
+/// may be missing.
 struct EnvironmentExpansion {
     /// One replaced reference.
     struct Substitution {
@@ -26,7 +26,7 @@ struct EnvironmentExpansion {
     /// The files that references name, whether or not they are there.
     private(set) var secretFiles: [String] = []
     var diagnostics: [Diagnostic] = []
-    /// The variables that are referred to, there or not.
+    /// All referenced variables, whether or not they are set.
     private(set) var variables: Set<String> = []
     /// The variables that hold a password, a token or a passphrase, and are read only when it is needed.
     private(set) var keptVariables: Set<String> = []
@@ -34,16 +34,18 @@ struct EnvironmentExpansion {
     private(set) var expanded: Set<SourceSpan> = []
     /// The replaced references of each scalar, in order.
     private(set) var substitutions: [SourceSpan: [Substitution]] = [:]
-    /// The scalars whose text could not be made out.
+    /// The scalars that could not be expanded.
     private(set) var broken: Set<SourceSpan> = []
     /// The variables that the environment does not have, and the files that cannot be read, by the scalar that names them.
     private(set) var missing: [SourceSpan: [String]] = [:]
-    /// What files have said, with the reference that asked for it, by the scalar that names them.
+    /// The contents of secret files, with their references, by the scalar that names them.
     private var secrets: [SourceSpan: [(text: String, reference: String)]] = [:]
 
-    /// A shorter text would be found in words that have nothing to do with it.
+    /// The minimum length of a secret to mask.
+    ///
+    /// A shorter one would match unrelated words.
     private static let leastSecretBytes = 4
-    /// A secret is a line, and not a disk image.
+    /// The maximum size of a secret file.
     private static let secretLimit = 64 << 10
 
     init(_ sources: ConfigurationSources, folders: LocalDirectories) {
@@ -52,7 +54,9 @@ struct EnvironmentExpansion {
         self.folders = folders
     }
 
-    /// Secrets of which only the place is kept where they are to be had, by the section in which they stand; passphrases stand anywhere.
+    /// The secrets that stay references, by section.
+    ///
+    /// Passphrases stay references in every section.
     private static let keptReferences: [String: Set<String>] = [
         "kubernetes": ["token"], "kafka": ["password"], "endpoints": ["password", "token"],
     ]
@@ -64,12 +68,13 @@ struct EnvironmentExpansion {
         }
     )
 
-    /// Expands all that is acted upon.
+    /// Expands all supported sections.
     mutating func expand(_ root: YAMLNode) -> YAMLNode {
         self.expand(root, skipping: UnsupportedKeys.root) { UnsupportedKeys.inside($0) }
     }
 
-    /// With the reference in place of what a file said: a secret that stands under the wrong key is one still.
+    /// Replaces a secret file's content in a diagnostic with its reference, because a secret under the wrong key is
+    /// still secret.
     func covering(_ diagnostic: Diagnostic) -> Diagnostic {
         var covered = diagnostic
         for (text, reference) in self.secrets[diagnostic.span] ?? [] where text.utf8.count >= Self.leastSecretBytes {
@@ -99,7 +104,7 @@ struct EnvironmentExpansion {
                     guard !skipped.contains(pair.key.text) else {
                         return pair
                     }
-                    // Where it is to be had is what is kept of a passphrase, so its reference stays one.
+                    // Only the location of these secrets is kept, so their references are not expanded.
                     guard pair.key.text != "passphrase", !kept.contains(pair.key.text) else {
                         self.noteReference(in: pair.value)
                         return pair
@@ -186,7 +191,7 @@ struct EnvironmentExpansion {
         return value
     }
 
-    /// Of a reference that is kept as it is, and never mixed with text.
+    /// Records a reference that stays unexpanded and is never mixed with text.
     private mutating func noteReference(in node: YAMLNode) {
         if let text = node.scalar?.text, text.hasPrefix("${"), text.hasSuffix("}") {
             self.variables.insert(String(text.dropFirst(2).dropLast()))

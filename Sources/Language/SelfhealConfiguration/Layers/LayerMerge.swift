@@ -5,19 +5,20 @@ import KeyTables
 import RunbookSource
 import RunbookYAML
 
-/// What it means that one layer of a configuration lies upon another.
+/// The rules by which one configuration layer overrides another.
 ///
-/// - Mappings are merged key by key, as deep as they go.
-/// - Lists of nodes and of people are merged by name: who is there already is changed, who is not is added. In a layer above, such a list
-///   may be written as a mapping from name to what changes.
-/// - Everything else is replaced: texts, numbers, and all other lists.
-/// - `null` takes away what lies below.
-/// - Two names of one key (`interval`, `interval_seconds`) are one key: the layer above decides which is used.
+/// - Mappings are merged recursively by key.
+/// - Lists of nodes and people are merged by name, so an entry updates an existing one or is added. An upper layer may
+///   write such a list as a mapping from names to changes.
+/// - All other values, including other lists, are replaced.
+/// - `null` removes the lower value.
+/// - Aliases of a key, such as `interval` and `interval_seconds`, count as one key, and the upper layer decides which
+///   is used.
 ///
-/// Every value keeps the place where it was written.
+/// Every value keeps its source position.
 struct LayerMerge {
     let sink: DiagnosticSink
-    /// Whether `null` may stand for what is not there below.
+    /// Whether `null` is allowed for a key that the lower layer lacks.
     var takesAwayWhatIsMissing = false
 
     /// Lists whose elements have names.
@@ -31,7 +32,7 @@ struct LayerMerge {
         [["interval", "interval_seconds"], ["timeout", "timeout_seconds"], ["down_after", "health_check_retries"]]
         + FileFormat.configuration.tables.flatMap { $0.table.aliases.map { [$0.key] + $0.value } }
 
-    /// The other names of a key.
+    /// Returns the aliases of a key.
     static func others(of key: String) -> [String] {
         self.synonyms.first { $0.contains(key) }?.filter { $0 != key } ?? []
     }
@@ -92,7 +93,7 @@ struct LayerMerge {
         return pair
     }
 
-    // MARK: Lists of what has names
+    // MARK: Named lists
 
     private static func name(of node: YAMLNode) -> String? {
         ["name", "node_id", "host"].lazy.compactMap { node[$0]?.scalar?.text }.first

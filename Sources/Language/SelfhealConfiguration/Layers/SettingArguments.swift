@@ -4,16 +4,18 @@
 import RunbookSource
 import RunbookYAML
 
-/// `--set monitoring.interval=5s`: layers that stand on the command line.
+/// Parses command-line layers such as `--set monitoring.interval=5s`.
 ///
-/// A key with a full stop in it is quoted: `cluster.nodes."a.example.com".port=22`. The value is YAML, so that lists and numbers can be given;
-/// `null`, and nothing at all, take the key away.
+/// A key that contains a dot is quoted, as in `cluster.nodes."a.example.com".port=22`. The value is YAML, so it can be
+/// a list or a number. `null` or an empty value removes the key.
 struct SettingArguments {
     static let limit = 200
-    /// Nothing in a configuration is deeper.
+    /// The maximum key depth, which exceeds that of any configuration.
     private static let depthLimit = 16
 
-    /// The arguments as a file of one line each, so that a mistake has a place, with secrets covered; nothing without arguments.
+    /// The arguments as a file with one per line and secrets masked, so that diagnostics have positions.
+    ///
+    /// `nil` without arguments.
     let file: SourceFile?
     private(set) var layers: [YAMLNode] = []
 
@@ -39,7 +41,7 @@ struct SettingArguments {
             sink.report(.badSetting(at: file.span(utf8Range: line)))
             return nil
         }
-        // In a text where everything else is blank the value stands where it stands on the command line.
+        // Blank out everything else, so that the value keeps its position from the command line.
         let start = equals + 1
         let blank = [UInt8](repeating: UInt8(ascii: " "), count: start - line.lowerBound)
         var text = file.utf8[..<line.lowerBound].map { $0 == UInt8(ascii: "\n") ? $0 : UInt8(ascii: " ") }
@@ -65,7 +67,7 @@ struct SettingArguments {
         }
     }
 
-    /// The keys in front of the `=`, and where it stands.
+    /// Returns the keys before the `=`, and its offset.
     private static func keys(_ line: Range<Int>, of file: SourceFile) -> (keys: [Spanned<String>], equals: Int)? {
         var keys: [Spanned<String>] = []
         var index = line.lowerBound

@@ -6,9 +6,9 @@ import RunPlan
 import RunbookSource
 import RunbookYAML
 
-/// How nodes are reached unless they say otherwise.
+/// The default SSH settings of nodes.
 struct DefaultAccess {
-    /// Whether the configuration means to run anything over SSH at all.
+    /// Whether the configuration uses SSH at all.
     var isGiven = false
     var user: String?
     var port: Int?
@@ -18,7 +18,7 @@ struct DefaultAccess {
     var jump: [Spanned<String>]?
     var become: Become?
     var becomeByRole: [String: Become] = [:]
-    /// Hosts that nothing is run on, and that others are reached through.
+    /// The hosts that serve only as jump hosts.
     var jumpHosts: [JumpHost] = []
 }
 
@@ -53,7 +53,7 @@ extension ConfigurationReader {
         return access
     }
 
-    /// How commands reach one node; nothing when the configuration does not say.
+    /// Returns a node's SSH settings, or `nil` if it has none.
     func access(
         to name: String,
         _ own: YAMLNode?,
@@ -62,7 +62,7 @@ extension ConfigurationReader {
         roles: [String] = [],
         _ defaults: DefaultAccess
     ) -> SSHAccess? {
-        // A known-hosts file may pin a node that says nothing itself.
+        // A known-hosts file can pin a node that has no SSH settings of its own.
         let implied = YAMLNode(kind: .mapping([]), span: span)
         guard let own = own ?? (defaults.knownHosts == nil ? nil : implied) else {
             if defaults.isGiven {
@@ -119,7 +119,7 @@ extension ConfigurationReader {
         reader.text("user").flatMap(self.account)?.value
     }
 
-    /// The name of a user on a host, which may have a domain in front: `DOMAIN\user`.
+    /// Validates a remote user name, which may have a domain prefix such as `DOMAIN\user`.
     func account(_ text: Spanned<String>) -> Spanned<String>? {
         let parts = text.value.split(separator: "\\", omittingEmptySubsequences: false)
         return parts.count == 2 && parts.allSatisfy { Characters.isName(String($0)) } ? text : self.name(text, "user")
@@ -163,7 +163,7 @@ extension ConfigurationReader {
 
     private static let verbs = ServiceVerb.allCases.map(\.rawValue)
 
-    /// Ways to run services that a word stands for.
+    /// The built-in service managers.
     private enum ServiceWord: String, CaseIterable {
         case systemctl
     }

@@ -23,7 +23,7 @@ extension ConfigurationReader {
         defer { reader.finish() }
         self.skip(UnsupportedKeys.notifications, &reader)
         var channels = reader.named("channels", "a mapping of names to channels")?.compactMap(self.channel) ?? []
-        // A mail server that stands alone is a channel of that name.
+        // A top-level mail server defines a channel named "smtp".
         if let pair = reader.pair("smtp") {
             if channels.contains(where: { $0.name == "smtp" }) {
                 self.sink.report(.duplicateChannel("smtp", at: pair.key.span))
@@ -48,7 +48,7 @@ extension ConfigurationReader {
         let help = "add 'kind:' with one of \(words)"
         let word = reader.require("kind", because: help).flatMap { reader.word($0, "kind", KindWord.self) }
         guard let word else {
-            // What keys there may be depends on the kind.
+            // The valid keys depend on the kind.
             reader.finish(reportingUnknownKeys: false)
             return nil
         }
@@ -210,7 +210,9 @@ extension ConfigurationReader {
         return Secret(text.value)
     }
 
-    /// An address; what it was is never said, since for many receivers it is the only secret there is.
+    /// Reads a URL.
+    ///
+    /// Diagnostics never quote it, because it is the only secret of many receivers.
     private func webAddress(_ reader: inout MappingReader, _ key: String, isSecret: Bool) -> Secret<String>? {
         guard reader.require(key) != nil, let pair = reader.pair(key),
             let address = self.secret(pair.value, pair.key.text, isSecret: isSecret, reader)
@@ -237,7 +239,7 @@ extension ConfigurationReader {
         reader.pair(key).flatMap { self.secret($0.value, $0.key.text, isSecret: true, reader) }
     }
 
-    /// A text that is kept from everyone's eyes, and had better not stand in the file.
+    /// Reads a secret, which should not be written in the file itself.
     private func secret(
         _ node: YAMLNode,
         _ key: String,
@@ -343,7 +345,7 @@ extension ConfigurationReader.KindWord {
     }
 }
 
-/// Where mail is handed in.
+/// The address of a mail server.
 private struct MailServer {
     enum Scheme: String {
         case smtp
@@ -379,7 +381,9 @@ private struct MailServer {
         self.isOnThisMachine = Self.isOnThisMachine(String(bare))
     }
 
-    /// Port 465 is for encryption from the first byte; every other one begins in the open.
+    /// Chooses the scheme by port.
+    ///
+    /// Port 465 uses implicit TLS, and all others start unencrypted.
     init(host: String, port: Int?) {
         self.scheme = port == 465 ? .smtps : .smtp
         let bracketed = host.contains(":") ? "[\(host)]" : host

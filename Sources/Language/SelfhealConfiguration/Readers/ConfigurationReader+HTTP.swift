@@ -6,9 +6,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `http:`: where the daemon listens, and whom it believes.
+/// Reads `http:`, the daemon's listen address and authentication.
 extension ConfigurationReader {
-    /// A shorter secret can be guessed.
+    /// The minimum length of a secret.
+    ///
+    /// A shorter one could be guessed.
     private static let leastSecretBytes = 16
 
     func http(_ reader: inout MappingReader, _ stored: HTTPSettings) -> HTTPSettings? {
@@ -36,7 +38,8 @@ extension ConfigurationReader {
         return settings
     }
 
-    /// `system: { metrics: { port: … } }` is a port for `/metrics`, `/health` and `/ready` on all addresses, which takes no alerts.
+    /// Reads `system: { metrics: { port: … } }`, which serves `/metrics`, `/health` and `/ready` on all addresses and
+    /// accepts no alerts.
     func metrics(_ root: inout MappingReader, _ http: inout HTTPSettings?) {
         let own = root.keySpan("http")
         root.section("system") { system, _ in
@@ -64,7 +67,7 @@ extension ConfigurationReader {
         let token = self.secret("token", &reader)
         let signature = self.secret("signing_key", &reader)
         let isOpen = reader.flag("open")
-        // What is there and no text has been reported.
+        // A value that is present but not a text has already been reported.
         let written = ["token", "signing_key"].count { reader.keySpan($0) != nil } + (isOpen ? 1 : 0)
         guard written == 1 else {
             self.sink.report(.noKeyOrTwo(what, at: reader.span))

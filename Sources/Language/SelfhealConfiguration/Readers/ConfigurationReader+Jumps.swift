@@ -7,13 +7,13 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// A host that others are reached through.
+/// A configured jump host.
 struct JumpHost {
     let name: Spanned<String>
     let access: SSHAccess
 }
 
-/// Which ways were asked for, by the name of who is at their end.
+/// The requested jump hosts, by the name of the destination.
 final class JumpRequests {
     var jumps: [String: [Spanned<String>]] = [:]
 }
@@ -42,7 +42,9 @@ extension ConfigurationReader {
         }
     }
 
-    /// The nodes with their ways, which lead over jump hosts and over nodes.
+    /// Returns the nodes with their jump chains resolved.
+    ///
+    /// A hop can be a jump host or another node.
     func withJumps(_ nodes: [Node], _ defaults: DefaultAccess) -> [Node] {
         var places: [String: SSHAccess] = [:]
         for node in nodes {
@@ -71,7 +73,7 @@ extension ConfigurationReader {
         var names: [String] = []
         var next: [Spanned<String>]? = jumps
         var seen: Set<String> = [name]
-        // Each round goes one place nearer to us, and no place is passed twice.
+        // Each round moves one hop closer to the engine, and no hop may repeat.
         while let hops = next, let first = hops.first {
             for hop in hops.reversed() {
                 guard places[hop.value] != nil else {
@@ -93,9 +95,9 @@ extension ConfigurationReader {
         return names.compactMap { name in places[name].map { JumpAccess(name: name, access: $0) } }
     }
 
-    // MARK: Proof and user
+    // MARK: Credentials and user
 
-    /// Relative to the configuration's folder.
+    /// Reads `known_hosts`, relative to the configuration's directory.
     func knownHosts(_ reader: inout MappingReader) -> String? {
         reader.text("known_hosts").map { self.folders.resolve($0) }
     }
@@ -128,7 +130,7 @@ extension ConfigurationReader {
         return proof
     }
 
-    /// `${NAME}` or `${file:PATH}`, and nothing else.
+    /// Reads a secret reference, which must be exactly `${NAME}` or `${file:PATH}`.
     func secretSource(_ text: Spanned<String>, _ what: String) -> SecretSource? {
         guard text.value.hasPrefix("${"), text.value.hasSuffix("}"), text.value.utf8.count > 3 else {
             self.sink.report(.secretInConfiguration(what, at: text.span))
@@ -169,10 +171,10 @@ extension ConfigurationReader {
     }
 }
 
-/// What a login proves itself with, beside a key file.
+/// The SSH credentials other than the key file.
 struct SSHCredentials {
     var passphrase: SecretSource?
     var agent: AgentAccess?
-    /// Also where the agent's key could not be read, which is then said once.
+    /// Whether an agent is configured, even if its key is invalid, so that the error is reported once.
     var wantsAgent = false
 }

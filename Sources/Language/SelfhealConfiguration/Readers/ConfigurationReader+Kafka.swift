@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `kafka:`: what brokers want of who asks them.
+/// Reads `kafka:`, the brokers' TLS and SASL settings.
 extension ConfigurationReader {
     func kafka(_ node: YAMLNode) -> KafkaAccess? {
         guard var reader = MappingReader(node, what: "'kafka'", keys: .kafka, sink: self.sink) else {
@@ -31,7 +31,7 @@ extension ConfigurationReader {
         return KafkaAccess(encryption: encryption, login: login?.access)
     }
 
-    /// `tls: true`, or what it is made of.
+    /// Reads `tls: true` or a mapping of TLS settings.
     private func encryption(_ node: YAMLNode, _ reader: inout MappingReader) -> KafkaAccess.Encryption? {
         guard node.mapping != nil else {
             let word = reader.text(node, "tls")

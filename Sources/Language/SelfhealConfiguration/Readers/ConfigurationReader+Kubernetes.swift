@@ -7,7 +7,7 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `kubernetes:`: where pods are asked about, and as whom.
+/// Reads `kubernetes:`, the API's address and credentials.
 extension ConfigurationReader {
     func kubernetes(_ node: YAMLNode) -> KubernetesAccess? {
         guard var reader = MappingReader(node, what: "'kubernetes'", keys: .kubernetes, sink: self.sink) else {
@@ -39,7 +39,7 @@ extension ConfigurationReader {
         return host == "localhost" || host == "::1" || host == "[::1]" || host.hasPrefix("127.")
     }
 
-    /// The pod that a name of Kubernetes' own DNS belongs to: `kafka-0.kafka-headless.kafka.svc.cluster.local`.
+    /// Returns the pod for a Kubernetes DNS name such as `kafka-0.kafka-headless.kafka.svc.cluster.local`.
     static func pod(behind host: String) -> (name: String, namespace: String)? {
         let parts = host.split(separator: ".").map(String.init)
         guard parts.count > 3, parts[3] == "svc" else {

@@ -8,11 +8,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// When the cluster has too much to do: `watch.load`, `monitoring.load_aware_thresholds` and `recovery.load_sensitive_recovery` make one rule.
+/// Combines `watch.load`, `monitoring.load_aware_thresholds` and `recovery.load_sensitive_recovery` into one load rule.
 extension ConfigurationReader {
-    /// What these sections say, until all of them are read.
+    /// The values of these sections, collected until all have been read.
     struct LoadWords {
-        /// Whether `watch.load` is there, right or wrong.
+        /// Whether `watch.load` is present, even if it is invalid.
         fileprivate var hasSource = false
         fileprivate var url: String?
         fileprivate var query: String?
@@ -20,7 +20,7 @@ extension ConfigurationReader {
         fileprivate var unless: LoadRule.Reading?
         fileprivate var cpu: Int?
         fileprivate var memory: Int?
-        /// The first section that cannot do without a source.
+        /// The first section that requires `watch.load`.
         fileprivate var asker: Spanned<String>?
     }
 
@@ -84,7 +84,9 @@ extension ConfigurationReader {
         }
     }
 
-    /// What is not said is asked of the brokers' hosts, by the names of Prometheus's node exporter.
+    /// Builds the load rule.
+    ///
+    /// Queries default to the node exporter metrics of the brokers' hosts.
     func loadRule(_ words: LoadWords, _ inventory: Inventory) -> LoadRule? {
         if let asker = words.asker, !words.hasSource {
             let cure = "add 'watch: { load: { url: \"http://prometheus.example.com:9090\" } }'"

@@ -8,18 +8,18 @@ import RunVocabulary
 package import RunbookSource
 import RunbookYAML
 
-/// What maintenance windows name that only the machine can tell whether it is there.
+/// The names in maintenance windows that can be validated only later, on the machine.
 package struct WindowNames: Hashable, Sendable {
     package var zones: [Spanned<String>] = []
     package var runbooks: [Spanned<String>] = []
 }
 
-/// Gathers them while windows are read.
+/// Collects those names while the windows are read.
 final class WindowNaming {
     var names = WindowNames()
 }
 
-/// `watch: { maintenance: … }`: when people work on the cluster, and what would start waits.
+/// Reads `watch.maintenance`, the windows in which triggered runs are deferred.
 extension ConfigurationReader {
     func maintenance(_ reader: inout MappingReader) -> [MaintenanceWindow] {
         let elements = reader.elements("maintenance", "a list of windows") ?? []
@@ -50,7 +50,7 @@ extension ConfigurationReader {
         switch (from, to, cron, lasts) {
         case (let from?, let to?, nil, nil): times = self.once(from, to)
         case (nil, nil, let cron?, let lasts?): times = self.recurring(cron, lasts, &timezone, &reader)
-        // What is wrong with the length has been said.
+        // The invalid length has already been reported.
         case (nil, nil, .some, nil) where reader.keySpan("lasts") != nil: times = nil
         default:
             self.sink.report(.badWindow("a window needs either 'from' and 'to', or 'cron' and 'lasts'", at: node.span))

@@ -11,9 +11,9 @@ import RunbookLanguage
 import RunbookSource
 import RunbookYAML
 
-/// Ways to watch a node that need no more than the node says of itself.
+/// The built-in monitors, which need only the node's own settings.
 enum MonitorWord: String, CaseIterable {
-    /// The usual way: a ZooKeeper server is asked, anything else is connected to.
+    /// The default monitor, which queries a ZooKeeper server and connects to any other node.
     case socket
     case zookeeper
     case kafka
@@ -23,7 +23,7 @@ enum MonitorWord: String, CaseIterable {
     case kubernetes
 }
 
-/// A monitor as it is written, before it is known which nodes it is for.
+/// A monitor as configured, before it is assigned to nodes.
 struct MonitorEntry {
     fileprivate enum Way {
         case word(MonitorWord)
@@ -35,20 +35,24 @@ struct MonitorEntry {
     fileprivate var every: Spanned<Milliseconds>?
     fileprivate var timeout: Spanned<Milliseconds>?
     fileprivate var isOptional = false
-    /// The roles whose nodes it is for; all, if none.
+    /// The roles that it applies to.
+    ///
+    /// Empty for all.
     fileprivate var roles: [Spanned<String>] = []
 }
 
-/// What nodes say of their own monitors, until all that is said of monitoring is known.
+/// The nodes' own monitors, collected until all monitoring settings have been read.
 final class OwnMonitors {
     var entries: [NodeName: [MonitorEntry]] = [:]
-    /// Where monitors ask Kubernetes.
+    /// The positions of the Kubernetes monitors.
     var ofPods: [SourceSpan] = []
 }
 
-/// `monitors:`, of a node and of all.
+/// Reads `monitors:`, both per node and global.
 extension ConfigurationReader {
-    /// Nothing where nothing is said; an empty list says that nobody looks.
+    /// Returns `nil` if the key is absent.
+    ///
+    /// An empty list disables monitoring.
     func monitors(_ reader: inout MappingReader) -> [MonitorEntry]? {
         guard let pair = reader.pair("monitors") else {
             return nil
@@ -128,7 +132,7 @@ extension ConfigurationReader {
 
     // MARK: All nodes
 
-    /// Gives every node the monitors that it names, else those that are for all, else the usual one.
+    /// Gives each node its own monitors, or else the global ones, or else the default one.
     func withMonitors(_ inventory: Inventory, _ general: [MonitorEntry]?, _ settings: MonitorSettings) -> Inventory {
         var inventory = inventory
         for entry in (general ?? []) + self.ownMonitors.entries.sorted(by: { $0.key < $1.key }).flatMap(\.value) {
@@ -166,7 +170,7 @@ extension ConfigurationReader {
                 }
                 monitors.append(monitor)
             }
-            // What is for other nodes leaves this one as it is.
+            // Entries for other nodes do not affect this one.
             if hasEntry {
                 inventory.nodes[index].monitors = monitors
                 inventory.nodes[index].monitor = monitors.first?.probe
@@ -265,7 +269,7 @@ extension MonitorEntry {
 }
 
 extension MonitorWord {
-    /// Nothing where the node has not what it needs.
+    /// Returns `nil` if the node lacks the settings that the monitor needs.
     func monitor(of node: Node, in inventory: Inventory) -> NodeMonitor? {
         switch self {
         case .socket: return ConfigurationReader.usualMonitor(of: node).map { NodeMonitor(probe: $0) }
@@ -319,7 +323,7 @@ extension MonitorWord {
 }
 
 extension ProbeSpecification {
-    /// The port of the node that it asks.
+    /// Returns the node's port that the probe connects to.
     fileprivate func port(of node: Node) -> String? {
         switch self {
         case .tcp(let port): port
@@ -333,7 +337,7 @@ extension ProbeSpecification {
 }
 
 extension DiagnosticSink {
-    /// The same list is read for many nodes, and is wrong for all of them in the same way.
+    /// Reports a diagnostic unless it is a duplicate, because the same list is read for many nodes.
     fileprivate func reportOnce(_ diagnostic: Diagnostic) {
         if !self.diagnostics.contains(where: { $0.code == diagnostic.code && $0.span == diagnostic.span }) {
             self.report(diagnostic)

@@ -7,11 +7,11 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// A list of the cluster's nodes: what its members are, unless they say otherwise.
+/// One list of cluster nodes, with the defaults for its members.
 struct NodeList {
     let key: String
     let role: RoleTraits?
-    /// What runbooks call the port under `port:`.
+    /// The name that runbooks use for its `port:`.
     let portName: String
     let defaultPort: Int?
 
@@ -30,7 +30,7 @@ struct NodeList {
     }
 }
 
-/// A node as it was read, and where its parts stand.
+/// A parsed node with the positions of its keys.
 private struct PlacedNode {
     var node: Node
     let span: SourceSpan
@@ -52,7 +52,7 @@ extension ConfigurationReader {
             let elements = reader.elements(list.key, "a list of nodes") ?? []
             let nodes = elements.compactMap { self.node($0, of: list, access) }
             let voters = nodes.count { $0.node.isVoter }
-            // A node that could not be read may be the one that makes their number odd.
+            // An unreadable node may be the one that makes the count odd.
             let isComplete = nodes.count == elements.count
             if list.role == .zookeeper, isComplete, voters > 0, voters.isMultiple(of: 2) {
                 self.sink.report(.evenVoters(voters, at: reader.pair(list.key)?.key.span ?? reader.span))
@@ -205,7 +205,7 @@ extension ConfigurationReader {
         }
     }
 
-    /// How facts about a node are found out, from what it is for.
+    /// Returns the default monitor for a node's roles.
     static func usualMonitor(of node: Node) -> ProbeSpecification? {
         if node.has(.zookeeper) {
             return RoleTraits.zookeeper.monitor?.probe
@@ -215,7 +215,7 @@ extension ConfigurationReader {
 
     // MARK: All nodes
 
-    /// Two nodes that share a name, an address or an id would be taken for one another, by us or by the cluster.
+    /// Reports nodes that share a name, an address or an id, which Selfheal or the cluster would confuse.
     private func checkThatNodesDiffer(_ nodes: [PlacedNode]) {
         var names: [NodeName: SourceSpan] = [:]
         var addresses: [String: SourceSpan] = [:]

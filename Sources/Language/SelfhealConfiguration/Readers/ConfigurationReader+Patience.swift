@@ -8,15 +8,17 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// How long a look may take where a node is slow, and who else is asked where it is silent.
+/// Reads the adaptive timeout and the vantage nodes, which handle slow and unresponsive nodes.
 extension ConfigurationReader {
-    /// `high_throughput_mode:`, while it is on.
+    /// The settings of an enabled `high_throughput_mode:`.
     struct HighThroughput {
         let every: Spanned<Milliseconds>?
         let isPatient: Bool
     }
 
-    /// More would only cost: two that agree are believed.
+    /// The maximum number of vantage nodes.
+    ///
+    /// Two that agree are enough.
     private static let vantageLimit = 5
 
     func highThroughput(_ node: YAMLNode) -> HighThroughput? {
@@ -49,7 +51,7 @@ extension ConfigurationReader {
         settings.longestTimeout = longest?.value ?? (mode?.isPatient == true ? most : nil)
     }
 
-    /// The nodes that are asked about others, which must be reachable by SSH.
+    /// Validates the vantage nodes, which must be reachable over SSH.
     func checked(_ vantage: [Spanned<String>], _ inventory: Inventory?) -> [NodeName]? {
         guard let inventory, !vantage.isEmpty else {
             return nil

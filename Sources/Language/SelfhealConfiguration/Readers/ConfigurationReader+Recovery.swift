@@ -7,18 +7,18 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `recovery:` and `multi_datacenter:`, which say in other tools' words what limits and shipped runbooks do here.
+/// Reads `recovery:` and `multi_datacenter:`, which map other tools' terms to our limits and shipped runbooks.
 extension ConfigurationReader {
-    /// The steps of `zookeeper_quorum_loss` where data must be rebuilt, in their order.
+    /// The steps of `zookeeper_quorum_loss` for rebuilding data, in order.
     private static let emergencyProcedures = [
         "stop_kafka_brokers", "backup_zk_data", "restore_zk_quorum", "validate_cluster_state", "restart_kafka_brokers",
     ]
-    /// What `multi_dc_failover` always looks at.
+    /// The checks that `multi_dc_failover` always runs.
     private static let failoverChecks = ["network_connectivity", "data_replication_lag", "consumer_group_state"]
 
     func recovery(_ root: inout MappingReader, _ site: inout SelfhealConfiguration, _ load: inout LoadWords) {
         root.section("recovery") { recovery, _ in
-            // These make our own limits no wider than they are.
+            // These keys can only tighten our own limits.
             if let attempts = recovery.int("max_attempts") {
                 site.watch.startsBeforeRefusing = min(site.watch.startsBeforeRefusing, attempts.value)
             }
@@ -97,7 +97,9 @@ extension ConfigurationReader {
         }
     }
 
-    /// A runbook is known by the name of its file here, where no other file is read.
+    /// Checks whether a runbook is watched.
+    ///
+    /// It is matched by file name, because no other file is read here.
     private func expect(_ runbook: String, isWatched: Bool, for key: Spanned<String>, _ site: SelfhealConfiguration) {
         let isThere = site.watchedRunbooks.contains { path in
             ["yaml", "yml"].contains { path.value.split(separator: "/").last == "\(runbook).\($0)" }
@@ -130,7 +132,7 @@ extension ConfigurationReader {
 }
 
 extension MappingReader {
-    /// A number of seconds, as a duration is written.
+    /// Reads a number of seconds as a duration text.
     fileprivate mutating func seconds(_ key: String) -> Spanned<String>? {
         self.int(key).map { Spanned("\($0.value)s", at: $0.span) }
     }

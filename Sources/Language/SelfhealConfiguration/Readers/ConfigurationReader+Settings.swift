@@ -7,12 +7,12 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// What runbooks read of their site: `settings.NAME`, `clusters.NAME`, and defaults of parameters.
+/// Reads the site values for runbooks: `settings.NAME`, `clusters.NAME` and parameter defaults.
 extension ConfigurationReader {
     func givenSettings(_ reader: inout MappingReader) -> [GivenSetting] {
         let pairs = reader.named("settings", "a mapping of names to values") ?? []
         return pairs.compactMap { pair in
-            // It stands behind a full stop in expressions.
+            // The name follows a dot in expressions.
             guard Characters.isExpressionName(pair.name.value) else {
                 self.sink.report(.badSettingName(pair.name.value, at: pair.name.span))
                 return nil
@@ -44,7 +44,7 @@ extension ConfigurationReader {
         }
     }
 
-    /// Nothing when there are none, so that bindings without any keep their digests.
+    /// Returns `nil` if there are none, so that such bindings keep their digests.
     func otherClusters(_ reader: inout MappingReader) -> [NamedCluster]? {
         let pairs = reader.named("clusters", "a mapping of names to clusters") ?? []
         let clusters = pairs.compactMap { pair -> NamedCluster? in

@@ -8,9 +8,9 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// `monitoring:` and `watch:`: what the daemon looks at, starts and keeps to.
+/// Reads `monitoring:` and `watch:`, the daemon's probes, runbooks and limits.
 extension ConfigurationReader {
-    /// Who may be asked and told.
+    /// The available approvers and channels.
     struct Reachable {
         let people: [Person]
         let channels: [String]
@@ -28,7 +28,7 @@ extension ConfigurationReader {
         let every = mode?.every ?? usual
         let timeout = self.span("timeout", orSeconds: "timeout_seconds", &reader)
         settings.every = every?.value ?? settings.every
-        // Unless it is said, it fits the interval.
+        // The default timeout must fit within the interval.
         settings.timeout = timeout?.value ?? min(settings.timeout, Milliseconds(settings.every.count * 4 / 5))
         let downAfter = reader.int("down_after")
         let retries = reader.int("health_check_retries")

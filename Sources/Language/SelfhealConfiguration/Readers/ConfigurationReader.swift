@@ -8,20 +8,22 @@ import RunVocabulary
 import RunbookSource
 import RunbookYAML
 
-/// Reads the configuration's tree, in which no `${NAME}` is left, and reports what is wrong with it.
+/// Reads a configuration tree whose references have been expanded, and reports its errors.
 struct ConfigurationReader {
     let sink: DiagnosticSink
-    /// The scalars that came from the environment, and so are no secrets in a file.
+    /// The scalars that came from the environment, and so are not secrets written in a file.
     let expanded: Set<SourceSpan>
     let folders: LocalDirectories
-    /// Channels that are in the file, and not in the tree.
+    /// The channels that are in the file but were removed from the tree.
     let channelsLeftOut: [String]
-    /// Which ways nodes want, until all that ways lead through are known.
+    /// The nodes' requested jump hosts, collected until all hosts are known.
     let wanted = JumpRequests()
     let ownMonitors = OwnMonitors()
     let windowNaming = WindowNaming()
 
-    /// Nothing when it is no mapping at all; a cluster that could not be read has no nodes.
+    /// Returns `nil` if the root is not a mapping.
+    ///
+    /// An unreadable cluster has no nodes.
     func configuration(_ root: YAMLNode) -> SelfhealConfiguration? {
         let help = "a configuration needs 'cluster:' with the nodes"
         guard
@@ -55,7 +57,7 @@ struct ConfigurationReader {
         site.defaults = self.givenDefaults(&reader)
         site.people = self.people(&reader)
         site.channels = reader.take("notifications").map(self.channels) ?? []
-        // A channel that is wrong is there all the same, and is complained about once.
+        // An invalid channel still counts as defined, so that it is reported only once.
         let written = root["notifications"]?["channels"]?.mapping?.map(\.key.text) ?? []
         let names = Set(site.channels.map(\.name) + written + self.channelsLeftOut).sorted()
         let reachable = Reachable(people: site.people, channels: names)
@@ -79,10 +81,10 @@ struct ConfigurationReader {
         return site
     }
 
-    /// With fewer, the loss of one broker leaves partitions of three copies without one to spare.
+    /// With fewer brokers, losing one leaves partitions with three replicas without a spare.
     private static let brokersInProduction = 3
 
-    /// Counts what is written: a broker that could not be read is one all the same.
+    /// Checks the broker count of a production cluster, including brokers that could not be read.
     private func checkThatProductionHasBrokers(_ root: YAMLNode, _ environment: Spanned<String>?) {
         guard let environment, environment.value == "production", let pair = root["cluster"]?.pair("kafka_brokers"),
             let brokers = pair.value.sequence, brokers.count < Self.brokersInProduction
@@ -99,7 +101,9 @@ struct ConfigurationReader {
         )
     }
 
-    /// Says of each key that nothing is done with it, where it stands; one that somebody would rely on is refused.
+    /// Reports each unsupported key at its position.
+    ///
+    /// A key that users would rely on is an error.
     func skip(_ keys: Set<String>, _ reader: inout MappingReader) {
         for pair in keys.sorted().compactMap({ reader.pair($0) }) {
             let (key, span) = (pair.key.text, pair.key.span)
@@ -112,7 +116,7 @@ struct ConfigurationReader {
         }
     }
 
-    /// Reads a switch that has one position here.
+    /// Reads a Boolean that supports only one value.
     func expect(_ key: String, is position: Bool, _ reader: inout MappingReader, because reason: String) {
         if let said = reader.bool(key), said.value != position {
             self.sink.report(.notKept("\(key): \(said.value)", at: said.span, help: "\(reason); write \(position)"))
@@ -140,7 +144,7 @@ struct ConfigurationReader {
         }
     }
 
-    // MARK: People
+    // MARK: Users
 
     private func people(_ reader: inout MappingReader) -> [Person] {
         let nodes = reader.elements("people", "a list of people") ?? []
@@ -167,7 +171,7 @@ struct ConfigurationReader {
         }
     }
 
-    /// The text if it can be a name of that sort; otherwise a diagnostic says why not.
+    /// Returns the text if it is a valid name, and reports it otherwise.
     func name(_ text: Spanned<String>, _ what: String) -> Spanned<String>? {
         guard Characters.isName(text.value) else {
             self.sink.report(.badConfiguredName(text.value, what: what, at: text.span))

@@ -15,7 +15,7 @@ struct SecretExtraction {
     private struct Path {
         /// Without the positions in lists.
         var keys: [String] = []
-        /// The names of the nodes, monitors and endpoints on the way.
+        /// The names of the enclosing nodes, monitors and endpoints.
         var owners: [String] = []
     }
 

@@ -4,14 +4,14 @@
 import RunbookSource
 import RunbookYAML
 
-/// Which values of a configuration may be secrets, by the names of their keys: rather one too many.
+/// Decides by key names which configuration values may be secrets, erring towards masking.
 enum SecretKeyNames {
     private static let words = [
         "password", "passwd", "passphrase", "secret", "token", "credential", "api_key", "apikey", "private_key",
         "webhook_url",
         "pagerduty", "pwd", "jaas",
     ]
-    /// Keys that end like secrets and are none.
+    /// Keys that look like secrets but are not.
     private static let openKeys: Set<String> = ["host_key", "public_key"]
 
     static func hides(_ text: String, at path: [String]) -> Bool {
@@ -28,12 +28,12 @@ enum SecretKeyNames {
         } || path.first == "notifications" && path.last == "url"
     }
 
-    /// The file as messages may show it: the same, with a mark in place of every character of a secret.
+    /// Returns the file for use in messages, with every character of a secret masked.
     static func covering(_ document: YAMLDocument) -> SourceFile {
         self.covering(document.file, with: document.root.map { [$0] } ?? [], isBroken: document.diagnostics.hasErrors)
     }
 
-    /// The same for a file of which `roots` were made.
+    /// Masks the secrets in a file from which `roots` were parsed.
     static func covering(_ file: SourceFile, with roots: [YAMLNode], isBroken: Bool) -> SourceFile {
         var ranges = isBroken ? self.restsOfLines(in: file.utf8) : []
         for root in roots {
@@ -53,7 +53,7 @@ enum SecretKeyNames {
         return SourceFile(path: file.path, text: String(decoding: bytes, as: UTF8.self))
     }
 
-    /// What YAML has to say of the file, without repeating a password that it took for an alias.
+    /// Returns the file's YAML diagnostics, without quoting a password that was mistaken for an alias.
     static func diagnostics(of document: YAMLDocument, in file: SourceFile? = nil) -> [Diagnostic] {
         let secrets = document.diagnostics.hasErrors ? self.restsOfLines(in: (file ?? document.file).utf8) : []
         return document.diagnostics.map { diagnostic in
@@ -70,7 +70,9 @@ enum SecretKeyNames {
         }
     }
 
-    /// Of a text that is no good YAML the tree lacks parts: whatever stands behind a key of a secret may be one.
+    /// Returns the rest of each line after a secret's key.
+    ///
+    /// This is used for invalid YAML, whose tree is incomplete.
     private static func restsOfLines(in bytes: [UInt8]) -> [Range<Int>] {
         bytes.split(separator: UInt8(ascii: "\n")).compactMap { line in
             let key = line.split(omittingEmptySubsequences: false, whereSeparator: ":=".utf8.contains).dropLast().first
@@ -94,7 +96,7 @@ enum SecretKeyNames {
                 self.collect(pair.value, at: path + [pair.key.text], into: &spans)
             }
         case .scalar(let scalar):
-            // A reference tells nothing, and messages are about it.
+            // A reference reveals nothing, and messages need to show it.
             if !scalar.text.isEmpty, !scalar.text.isMadeOfReferences, self.hides(scalar.text, at: path) {
                 spans.append(scalar.span)
             }
@@ -103,7 +105,9 @@ enum SecretKeyNames {
 }
 
 extension String {
-    /// Whether what is secret in it comes from elsewhere: a `${` that nothing closes is a part of a password.
+    /// Whether its secret comes from a reference.
+    ///
+    /// An unclosed `${` is part of a literal password.
     fileprivate var isMadeOfReferences: Bool {
         self.firstRange(of: "${").map { self[$0.upperBound...].contains("}") } ?? false
     }

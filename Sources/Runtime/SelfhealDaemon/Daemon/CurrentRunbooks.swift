@@ -5,7 +5,7 @@ import Monitoring
 import RunPlan
 import Synchronization
 
-/// The runbooks that may start now; a changed configuration changes them.
+/// The runbooks that triggers may currently start, which change when the configuration is reloaded.
 final class CurrentRunbooks: Sendable {
     private struct State {
         var watched: [WatchedRunbook]
@@ -41,7 +41,7 @@ final class CurrentRunbooks: Sendable {
         self.state.withLock { $0.watched }
     }
 
-    /// The runbook as its author wrote it.
+    /// The runbook's source text.
     func source(of name: String) -> String {
         self.state.withLock { $0.sources[name] ?? "" }
     }

@@ -6,13 +6,14 @@ import RunPorts
 import RunVocabulary
 
 extension Daemon {
-    /// Puts one event into the inbox when its moment comes.
+    /// Posts one event to the inbox at a given time.
     ///
-    /// A bell that would ring too early is let ring: who hears it sets the alarm again, and a bell for each of many looks would cost more than they do.
+    /// A timer that is too early is left to fire, and its handler sets the alarm again. Replacing the timer for each
+    /// probe would cost more than the probes.
     struct Alarm {
         private let inbox: AsyncStream<Input>.Continuation
         private let clock: any WallClock
-        /// When the bell rings, if there is one.
+        /// The time of the pending timer, if any.
         private var moment: Instant?
         private var bell: Task<Void, Never>?
 
@@ -36,7 +37,7 @@ extension Daemon {
             }
         }
 
-        /// The clock was looked at; the same moment may be set again.
+        /// Records that the timer fired, so that the same time can be set again.
         mutating func rang() {
             self.moment = nil
         }

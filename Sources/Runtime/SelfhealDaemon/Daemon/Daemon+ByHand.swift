@@ -12,7 +12,7 @@ import RunVocabulary
 import SelfhealEngine
 import Synchronization
 
-/// Runs that people ask for.
+/// Executes manual runs.
 extension Daemon {
     func carryOut(_ handed: ManualRun) async {
         let run = handed.binding.run
@@ -61,7 +61,7 @@ extension ManualRun {
     }
 }
 
-/// Keeps what people asked for until the watch has said whether it begins.
+/// Holds manual runs until the monitor decides whether they may start.
 final class ManualRunQueue: Sendable {
     private let runs = Mutex<[RunID: ManualRun]>([:])
 
@@ -74,7 +74,7 @@ final class ManualRunQueue: Sendable {
     }
 }
 
-/// Two who look on, as if they were one.
+/// Forwards to two observers.
 struct CombinedObserver: RunObserver {
     let first: any RunObserver
     let second: any RunObserver

@@ -9,7 +9,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// The port that others ask and send alerts to.
+/// The daemon's HTTP listener.
 extension Daemon {
     struct Listener: Sendable {
         let desk: HTTPRoutes
@@ -40,13 +40,15 @@ extension Daemon {
         }
     }
 
-    /// The first pause before the port is opened again, and the longest: each is twice the one before.
+    /// The first and the longest delay before reopening the port.
+    ///
+    /// The delay doubles each time.
     private static let firstPause = Duration.milliseconds(500)
     private static let longestPause = Duration.seconds(60)
-    /// What has stayed open for so long begins with the first pause again.
+    /// The delay is reset after the port has stayed open for this long.
     private static let steadyAfter = Duration.seconds(600)
 
-    /// Opens the port again whenever it closes by itself, until the daemon ends.
+    /// Reopens the port whenever it closes unexpectedly, until the daemon ends.
     func attend(_ door: Listener) async {
         var door = door
         var pause = Self.firstPause
@@ -77,7 +79,7 @@ extension Daemon {
         await door.server.stop()
     }
 
-    /// Tries as long as the daemon lives, ever more seldom; people hear of the first time that it did not help.
+    /// Retries with backoff until the daemon ends, and notifies operators of the first failed attempt.
     private func reopen(_ door: Listener, _ port: Int, _ pause: inout Duration) async -> HTTPServer? {
         var hasTold = false
         while true {

@@ -6,12 +6,16 @@ import Monitoring
 import RunVocabulary
 import SelfhealEngine
 
-/// A store that has failed once takes nothing more until it is opened anew: a daemon that went on would watch and never act.
+/// Exits after a store failure.
+///
+/// The store accepts no writes until it is reopened, so the daemon could monitor but never act.
 extension Daemon {
-    /// How long people may be told about it before the daemon ends.
+    /// The time allowed for notifying operators before the daemon exits.
     private static let lastWords = Duration.seconds(20)
 
-    /// Whether the store has failed; then people hear of it, and whoever started us is to start another.
+    /// Returns whether the store has failed.
+    ///
+    /// If so, it notifies operators and exits, so that the service manager restarts the daemon.
     func givesUp() async -> Bool {
         guard let reason = self.engine.storeFailure else {
             return false

@@ -7,7 +7,7 @@ import RunVocabulary
 import SelfhealEngine
 import SystemIO
 
-/// What the engine asks and tells the watch on behalf of people.
+/// Passes operators' requests from the engine to the monitor.
 extension Daemon {
     func listen() {
         let inbox = self.inbox
@@ -16,7 +16,7 @@ extension Daemon {
             AttachedDaemon(
                 explain: { runbook in
                     await withCheckedContinuation { asker in
-                        // A daemon that ends answers nobody, and the asker must not wait for ever.
+                        // A daemon that is shutting down will not reply, so the caller must not wait.
                         if case .enqueued = inbox.yield(.why(runbook, asker)) {
                             return
                         }

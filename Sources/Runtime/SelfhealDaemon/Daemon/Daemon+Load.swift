@@ -9,7 +9,7 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// Asks for the load of the cluster, where something waits for it to pass.
+/// Polls the cluster's load if a load rule is configured.
 extension Daemon {
     func readLoad() async {
         while !Task.isCancelled {
@@ -21,7 +21,7 @@ extension Daemon {
                 }
                 self.inbox.yield(.event(.loadRead(LoadReading(answers, at: self.now))))
             }
-            // A configuration that comes to ask for it is heeded after the same pause.
+            // A load rule that a reload adds takes effect after the same interval.
             try? await Task.sleep(for: .milliseconds(settings.every.count), clock: .continuous)
         }
     }

@@ -10,11 +10,11 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
-/// Looking at nodes: each look is a task of its own, and what they find out is handed over together.
+/// Runs each probe in its own task, and passes the results to the monitor in batches.
 extension Daemon {
-    /// What looks at nodes, and where they are; taken out of the engine once for many looks.
+    /// The probe runner and the inventory, fetched from the engine once for many probes.
     ///
-    /// A class, so that each of them holds one thing instead of all that is in here.
+    /// It is a class so that each probe task retains a single reference.
     final class ProbeSources: Sendable {
         let prober: any ProbeRunner
         let inventory: Inventory
@@ -45,7 +45,7 @@ extension Daemon {
         guard self.tray.add(report, by: monitor) else {
             return
         }
-        // Whoever has an answer by now comes first, and adds it.
+        // Yield, so that other finished probes can add their results first.
         await Task.yield()
         let now = self.now
         for (monitor, reports) in self.tray.take() {
@@ -54,11 +54,11 @@ extension Daemon {
     }
 }
 
-/// Reports on their way to the watch: a thousand answers that come together are one event for each monitor.
+/// Batches probe reports, so that a thousand simultaneous results become one event per monitor.
 final class ProbeResultBatcher: Sendable {
     private let reports: Mutex<[(monitor: String, reports: [ProbeReport])]> = Mutex([])
 
-    /// Says whether the tray was empty, and so has to be brought to the watch.
+    /// Adds a report, and returns whether the batch was empty, in which case the caller must deliver it.
     func add(_ report: ProbeReport, by monitor: String) -> Bool {
         self.reports.withLock { all in
             let isFirst = all.isEmpty

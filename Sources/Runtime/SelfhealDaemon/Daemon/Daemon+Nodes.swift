@@ -7,9 +7,9 @@ import RunPlan
 import RunVocabulary
 import SelfhealEngine
 
-/// A configuration that has lost many of its nodes.
+/// Handles a configuration that has lost many of its nodes.
 extension Daemon {
-    /// After a change: what starts by itself must not go by half of a cluster.
+    /// Freezes after a reload that removed many nodes, so that triggers do not act on half a cluster.
     func compareNodes() async -> Freeze? {
         do {
             return try await self.engine.compareNodes()

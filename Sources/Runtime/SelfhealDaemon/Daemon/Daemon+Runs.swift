@@ -11,7 +11,7 @@ import SelfhealConfiguration
 import SelfhealEngine
 import Synchronization
 
-/// Runs that the watch starts, or has carried out for a person, from their beginning to their end.
+/// Starts and drives triggered and manual runs.
 extension Daemon {
     func start(_ launch: Launch) async {
         let name = launch.plan.runbook
@@ -61,7 +61,9 @@ extension Daemon {
         }
     }
 
-    /// Drives a run to its end; whoever asked for it follows it.
+    /// Drives a run to its end.
+    ///
+    /// The requester of a manual run follows its progress.
     @discardableResult
     func drive(_ run: RunID, of runbook: String, for handed: ManualRun? = nil) async -> Result<RunOutcome, EngineError>
     {
@@ -110,7 +112,7 @@ extension Daemon {
         )
     }
 
-    /// No step of the run can tell anybody, and it waits until somebody comes.
+    /// Notifies operators that a run waits in doubt, because none of its own steps can do so.
     func tellOfDoubts(of run: RunID) async {
         guard let doubt = await self.engine.openDoubts(of: run).first else {
             return
@@ -123,7 +125,7 @@ extension Daemon {
         self.inbox.yield(.event(.runDoubts(run, message, at: self.now)))
     }
 
-    /// Hears when a run begins to wait, for people or a lock, and when that is over.
+    /// Returns a callback that reports when a run starts and stops waiting for operators or a lock.
     private func waits(of run: RunID) -> @Sendable (Bool) -> Void {
         { isWaiting in self.inbox.yield(.event(.runWaits(run, isWaiting, at: self.now))) }
     }

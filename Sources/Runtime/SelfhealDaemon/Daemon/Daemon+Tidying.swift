@@ -8,18 +8,20 @@ import RunVocabulary
 import SelfhealConfiguration
 import SelfhealEngine
 
-/// Forgets old runs, a little at a time, as `retention:` says.
+/// Prunes old runs in small steps, according to `retention:`.
 extension Daemon {
-    /// Between two sweeps, and between two steps of one.
+    /// The intervals between sweeps, and between the steps of one sweep.
     private static let sweepPause = Duration.seconds(3_600)
     private static let stepPause = Duration.milliseconds(50)
-    /// Steps of one sweep; what is left waits for the next.
+    /// The maximum number of steps per sweep.
+    ///
+    /// The rest waits for the next one.
     private static let stepLimit = 20_000
 
     func tidyUp() async {
         while !Task.isCancelled {
             await self.sweep()
-            // A changed configuration is heeded within the hour, too.
+            // A changed retention setting takes effect within the hour.
             try? await Task.sleep(for: Self.sweepPause, clock: .continuous)
         }
     }

@@ -7,9 +7,9 @@ import RunPlan
 import RunVocabulary
 import SelfhealEngine
 
-/// Times: what has come is put on disk before anything follows from it, and until when somebody watched is kept for the next daemon.
+/// Persists cron occurrences before they have any effect, and checkpoints the monitor for the next daemon.
 extension Daemon {
-    /// How often it is tried to put a time on disk, and how long the pauses are.
+    /// The number of attempts to persist an occurrence, and the pause between them.
     private static let acceptAttempts = 10
     private static let acceptPause = Milliseconds.seconds(2)
 
@@ -35,18 +35,18 @@ extension Daemon {
         await self.tell(MonitorNotice(severity: .critical, runbook: nil, message: text))
     }
 
-    /// When it was last written down until when somebody watched.
+    /// The state of the monitor's last checkpoint.
     struct MonitorCheckpoint {
         static let pause = Duration.seconds(30)
 
         var isMissing = true
-        /// What was written down last of conditions.
+        /// The condition state that was last persisted.
         var conditions: [String: ConditionSnapshot]?
         var decisions: [String: [Decision]] = [:]
         var last = ContinuousClock.now
     }
 
-    /// Writes down what was decided on those runbooks where that is another than before.
+    /// Persists the decisions that have changed.
     private func leave(_ decisions: [String: [Decision]], _ mark: inout MonitorCheckpoint) async {
         guard decisions != mark.decisions else {
             return
@@ -63,7 +63,7 @@ extension Daemon {
         }
     }
 
-    /// Writes down until when every time was handled; what is still on its way was not.
+    /// Persists the time up to which all cron occurrences were handled, excluding those that are still being stored.
     func leave(_ mark: inout MonitorCheckpoint) async {
         let reading = self.pulse.now
         if reading.conditions != mark.conditions, reading.timesHandled > Instant(milliseconds: 0) {

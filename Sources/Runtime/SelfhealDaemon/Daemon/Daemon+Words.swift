@@ -6,7 +6,7 @@ import Monitoring
 import RunPlan
 import RunVocabulary
 
-/// What the watch says to those who ask why, and to the log.
+/// Formats the monitor's state for `why` and for the log.
 extension Daemon {
     func explain(_ machine: MonitorMachine, _ runbook: String?) -> String? {
         guard let runbook else {
@@ -21,7 +21,7 @@ extension Daemon {
         return ([self.explain(machine, named: runbook)] + self.earlier(machine, runbook)).joined(separator: "\n")
     }
 
-    /// What was decided before, the newest first: why nothing happened at night is asked in the morning.
+    /// Returns a runbook's earlier decisions, newest first.
     private func earlier(_ machine: MonitorMachine, _ runbook: String) -> [String] {
         let current = machine.decision(on: runbook)
         return (machine.history.decisions[runbook] ?? []).reversed().filter { $0.reason != current?.reason }.map {
@@ -36,7 +36,7 @@ extension Daemon {
         return runs.isEmpty ? nil : "in progress: run \(runs.joined(separator: ", "))"
     }
 
-    /// What waits, in the order in which it starts, where there is an order to tell.
+    /// Returns the deferred starts in start order, if there is an order to show.
     private func line(of machine: MonitorMachine) -> [String] {
         let queue = machine.queue
         guard queue.count > 1 else {
@@ -56,7 +56,7 @@ extension Daemon {
             return "\(runbook): no probe results yet\(rest)"
         }
         let age = self.now.elapsed(since: decision.at).rounded
-        // Who is held back knows of the freeze already.
+        // A deferred decision already mentions the freeze.
         let freeze = decision.kind == .held ? nil : machine.freeze.map { "no run can start now: \($0.text)" }
         let outlook = [runs, machine.outlook(of: runbook), freeze].compactMap { $0.map { "; \($0)" } }.joined()
         return "\(runbook): \(decision.kind.rawValue), decided \(age) ago: \(decision.reason)\(outlook)"

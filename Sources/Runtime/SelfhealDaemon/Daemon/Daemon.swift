@@ -13,23 +13,23 @@ package import SelfhealConfiguration
 package import SelfhealEngine
 import SystemIO
 
-/// Carries out what the watch decides: looks at nodes, starts and drives runs, tells people.
+/// Executes the monitor's effects: probes nodes, starts and drives runs, and sends notifications.
 ///
-/// One task owns the ``MonitorMachine`` and takes events from one inbox. Everything else is a child task of its own that ends with an event, so
-/// a node that does not answer, a run that takes hours and a mail server that hangs delay nobody. There is nothing to be saved when the process
-/// ends: runs are in the store, and the next daemon takes them up where their journals end.
+/// One task owns the ``MonitorMachine`` and takes events from one inbox. All other work runs in child tasks that end
+/// with an event, so a silent node, a long run or a hung mail server delays nothing else. Runs need no saving at exit:
+/// they are in the store, and the next daemon resumes them from their journals.
 package struct Daemon: Sendable {
     package struct Dependencies: Sendable {
         package var logger: Logger
-        /// Who looks on while a run is driven.
+        /// Returns the observer for a run.
         package var observer: @Sendable (RunID) -> any RunObserver
         package var nextRun: @Sendable () -> RunID
         package var manager: SystemdNotifier
-        /// Where the configuration comes from, and can come from again.
+        /// The source from which the configuration can be reloaded.
         package var source: Source?
-        /// What looks at nodes in place of the engine's own, for whoever measures what looking costs.
+        /// A replacement for the engine's probe runner, for benchmarks.
         package var monitors: (any ProbeRunner)?
-        /// Ends the process, because the store takes nothing more; the next one opens it anew.
+        /// Exits the process after a store failure, so that the next process reopens the store.
         package var giveUp: @Sendable (_ reason: String) -> Void
 
         package init(
@@ -52,13 +52,19 @@ package struct Daemon: Sendable {
     }
 
     package struct Source: Sendable {
-        /// How the files were before they were loaded the first time; as they are when the watch begins, if nothing.
+        /// The state of the files before the first load, or `nil` to use their state at startup.
         package var loaded: String?
-        /// Another text, when a file was changed or somebody asked for a look; must not wait.
+        /// Returns a text that changes when a file changes or a reload is requested.
+        ///
+        /// It must not block.
         package var state: @Sendable () -> String
-        /// Everything anew; whatever is wrong has been said on standard error when it throws.
+        /// Reloads everything.
+        ///
+        /// If it throws, the errors have been printed to standard error.
         package var load: @Sendable () throws -> (SelfhealConfiguration, [Runbook])
-        /// Hears that what was loaded is live; must not wait.
+        /// Called when a loaded configuration takes effect.
+        ///
+        /// It must not block.
         package var adopted: @Sendable (SelfhealConfiguration) -> Void
 
         package init(
@@ -74,12 +80,12 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// A runbook as the configuration names it, with a value for every parameter.
+    /// A configured runbook, with a value for every parameter.
     package struct Runbook: Sendable {
         package var plan: Plan
         package var parameters: [String: Fact]
         package var source: String
-        /// Why people are asked before it starts, whatever it says itself.
+        /// The reason that it needs approval to start, regardless of its own autonomy.
         package var objection: String?
 
         package init(plan: Plan, parameters: [String: Fact], source: String, objection: String? = nil) {
@@ -93,18 +99,20 @@ package struct Daemon: Sendable {
     enum Input: Sendable {
         case event(MonitorEvent)
         case why(String?, CheckedContinuation<String?, Never>)
-        /// People agree that a run begins; the answer is what stands in its way.
+        /// A run's start is being approved.
+        ///
+        /// The reply is the reason that it cannot start, if any.
         case admit(RunID, CheckedContinuation<String?, Never>)
-        /// Something of the run is in doubt.
+        /// One of the run's commands is in doubt.
         case doubted(RunID)
-        /// A person wants this run.
+        /// An operator requests this run.
         case hand(ManualRun)
         case reload(SelfhealConfiguration, [Runbook])
-        /// A notice for the watch's channels, except for those that have just failed.
+        /// A notice for the daemon's channels, except for those that have just failed.
         case report(MonitorNotice, avoiding: [String])
     }
 
-    /// Far above what can be under way: looks are bounded by the watch, runs by its limits.
+    /// The inbox size, which is far above what the probe and run limits allow in flight.
     private static let inboxLimit = 100_000
 
     let engine: Engine
@@ -118,7 +126,7 @@ package struct Daemon: Sendable {
     let throttle = NoticeThrottle()
     let tray = ProbeResultBatcher()
     let answers = SharedAnswers()
-    /// Runs that people asked for and that have not begun.
+    /// The manual runs that have not started yet.
     let handed = ManualRunQueue()
 
     package init(engine: Engine, runbooks: [Runbook], surroundings: Dependencies) {
@@ -132,12 +140,12 @@ package struct Daemon: Sendable {
         (self.inputs, self.inbox) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.inboxLimit))
     }
 
-    /// When every node had been looked at once more.
+    /// The time at which the last round of probes completed.
     package var lastRound: Instant? {
         self.pulse.now.lastRound
     }
 
-    /// Watches until the task is cancelled.
+    /// Monitors the cluster until the task is cancelled.
     package func run() async throws {
         let settings = self.engine.configuration.watch
         try await self.engine.forgetAlerts(olderThan: Self.alertMemory)
@@ -229,10 +237,10 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// How long alerts are known again after they were answered.
+    /// How long answered alerts are kept for deduplication.
     private static let alertMemory = Milliseconds.minutes(7 * 24 * 60)
 
-    // MARK: Outside
+    // MARK: External interfaces
 
     private var desk: HTTPRoutes? {
         self.engine.configuration.http.map { _ in
@@ -249,10 +257,10 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// By less the machine's clock is set all the time.
+    /// Smaller clock adjustments are routine and are ignored.
     private static let leastJump = Milliseconds.seconds(30)
 
-    /// Sees to it that the watch has something to handle every second, and that who started us hears of it when it did.
+    /// Gives the monitor an event every second, and pings the service manager's watchdog when it has been handled.
     private func beat() async {
         let manager = self.surroundings.manager
         let pulse = self.pulse
@@ -290,7 +298,9 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// Reads everything again; what is wrong changes nothing, and people hear of it.
+    /// Reloads the configuration.
+    ///
+    /// An invalid one changes nothing, and operators are notified.
     private func reload() async {
         guard let source = self.surroundings.source else {
             return
@@ -336,7 +346,7 @@ package struct Daemon: Sendable {
         self.times.keep(configuration.inventory)
         let names = runbooks.map(\.plan.runbook).joined(separator: ", ")
         self.log(.warning, "configuration", "the configuration was reloaded; watched runbooks: \(names)")
-        // Before anything is judged by the nodes that are left.
+        // Check for lost nodes before any trigger is evaluated on the remaining ones.
         let freezing = await self.compareNodes().map { freeze in
             self.pulse.update { $0.isFrozen = true }
             return machine.handle(.froze(freeze, at: self.now)) + [.tell(Self.notice(of: freeze))]
@@ -392,7 +402,7 @@ package struct Daemon: Sendable {
         switch effect {
         case .look(let node, let monitor):
             work.addTask(executorPreference: eyes.executor) { await self.look(at: node, by: monitor, eyes) }
-        // At once: a run that answers an alert is written down before another thread would have woken.
+        // Start immediately, so that the run is persisted without waiting for another thread.
         case .start(let launch): work.addImmediateTask { await self.start(launch) }
         case .carryOut(let run):
             if let handed = self.handed.take(run) {
@@ -400,7 +410,7 @@ package struct Daemon: Sendable {
             }
         case .decline(let run, let reason): self.handed.take(run)?.decline(reason)
         case .accept(let wishes):
-            // Before anything else is handled: what is on its way must not count as handled.
+            // Update this before handling anything else, so that pending occurrences do not count as handled.
             self.pulse.update { reading in
                 reading.timesArriving += 1
                 reading.arriving += wishes.count
@@ -428,7 +438,7 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// Alerts that have just come hold up their flush only where a run or an answer is about to be written down for them.
+    /// Releases the flush of the new alerts for which no run or answer is about to be persisted.
     private func leaveWaiting(_ alerts: [AcceptedAlert], but effects: [MonitorEffect]) {
         let answered = effects.flatMap { effect -> [Int64] in
             switch effect {
@@ -440,7 +450,9 @@ package struct Daemon: Sendable {
         self.engine.leaveWaiting(alerts.filter { !answered.contains($0.number) })
     }
 
-    /// What is not written down is looked at again by the next daemon, which comes to the same answer.
+    /// Persists an answer.
+    ///
+    /// If that fails, the next daemon reevaluates the alert and reaches the same answer.
     private func answer(by write: (Engine) async throws -> Void) async {
         do {
             try await write(self.engine)
@@ -453,7 +465,9 @@ package struct Daemon: Sendable {
         }
     }
 
-    /// If the cancellation fails, the watch still refuses every approval of the run.
+    /// Cancels a run whose alert has resolved.
+    ///
+    /// If that fails, the monitor still refuses every approval of the run.
     private func withdraw(_ run: RunID, because reason: String) async {
         do {
             try await self.engine.withdraw(run, because: reason)
@@ -476,7 +490,7 @@ package struct Daemon: Sendable {
         await self.deliver(notice)
     }
 
-    /// Tells people what the log has already.
+    /// Sends operators a notice that has already been logged.
     private func deliver(_ notice: MonitorNotice) async {
         self.metrics.told()
         let channels = self.engine.configuration.watch.channels

@@ -1,19 +1,19 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// How files were when they were last read, so that one edit is read once.
+/// Detects changes to watched files, so that each edit is read once.
 ///
-/// A state has a line for each file: its path, a tab, and what changes with the file.
+/// A state has one line per file, with its path, a tab and its change marker.
 struct FileState {
     private var read: String
-    /// Another state that may still be in the making: editors write a file in several steps.
+    /// A new state that may be incomplete, because editors write a file in several steps.
     private var seen: String?
 
     init(_ read: String) {
         self.read = read
     }
 
-    /// Says whether something is different, and has been for two looks.
+    /// Returns whether the state has changed and has been stable for two checks.
     mutating func hasSettled(_ state: String) -> Bool {
         guard state != self.read else {
             self.seen = nil
@@ -28,7 +28,7 @@ struct FileState {
         return true
     }
 
-    /// After reading there may be other files to wait for, which is no change of any of them.
+    /// Updates the set of watched files after a reload, without treating that as a change.
     mutating func adopt(_ state: String) {
         let before = Self.marks(of: self.read)
         if Self.marks(of: state).allSatisfy({ path, mark in before[path].map { $0 == mark } ?? true }) {

@@ -7,7 +7,7 @@ import RunPorts
 import RunVocabulary
 import Synchronization
 
-/// Hears when a run begins and ends to wait for people, at a gate or in doubt, and why it did not begin; counts what it does.
+/// Observes a run for the daemon: its waits for operators at gates or in doubt, any refusal to start, and its metrics.
 final class GateWatcher: RunObserver {
     private struct Lane: Hashable {
         let step: StepKey
@@ -17,7 +17,7 @@ final class GateWatcher: RunObserver {
     private struct State {
         var openGates = 0
         var doubts: Set<Lane> = []
-        /// Acts that change the world, until they have ended.
+        /// The mutating actions in progress.
         var acts: [EffectID: Action] = [:]
         var refusal: String?
         /// Whether a `notify` step has delivered a notice since the last step that did any work.
@@ -28,7 +28,7 @@ final class GateWatcher: RunObserver {
     private let base: any RunObserver
     private let metrics: DaemonMetrics
     private let changed: @Sendable (Bool) -> Void
-    /// Hears that something is in doubt, which the run may still have a route for.
+    /// Called when a command is in doubt, even if the run has a route for that.
     private let doubted: @Sendable () -> Void
     private let delivered: @Sendable (NoticeID, [Delivery]) -> Void
     private let state = Mutex(State())
@@ -47,7 +47,7 @@ final class GateWatcher: RunObserver {
         self.changed = changed
     }
 
-    /// Why the run did not begin at all, so that none of its steps could tell anybody.
+    /// The reason that the run never started, in which case none of its steps could notify operators.
     var refusal: String? {
         self.state.withLock { $0.refusal }
     }

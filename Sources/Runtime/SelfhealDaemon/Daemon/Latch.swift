@@ -3,9 +3,9 @@
 
 import Synchronization
 
-/// Keeps tasks waiting until it is opened, once and for all.
+/// Suspends tasks until it is opened, and then stays open.
 final class Latch: Sendable {
-    /// Nothing once it is open.
+    /// `nil` once it is open.
     private let waiters = Mutex<[AsyncStream<Never>.Continuation]?>([])
 
     func open() {

@@ -7,11 +7,11 @@ import RunPlan
 import RunVocabulary
 import Synchronization
 
-/// How long looks wait, where the configuration lets them wait longer for nodes that are slow.
+/// The adaptive probe timeouts, if the configuration allows longer ones for slow nodes.
 final class ProbeTimeouts: Sendable {
     private let patience = Mutex(AdaptiveTimeout())
 
-    /// Nothing when every look waits as long as its monitor says.
+    /// Returns `nil` if adaptive timeouts are disabled.
     func time(
         for name: NodeName,
         by monitor: String,
@@ -24,7 +24,7 @@ final class ProbeTimeouts: Sendable {
             return nil
         }
         let least = monitor.timeout ?? settings.timeout
-        // A monitor that looks more often has less time.
+        // A monitor with a shorter interval gets a shorter timeout.
         let most = min(longest, Milliseconds(settings.interval(of: monitor).count * 4 / 5))
         return self.patience.withLock { $0.time(for: name, by: monitor.name, least: least, most: max(least, most)) }
     }

@@ -8,9 +8,11 @@ import RunPorts
 import RunVocabulary
 import Synchronization
 
-/// Has monitors that ask the same share one answer while it is young: a thousand nodes that one query tells of are one question.
+/// Lets monitors with identical probes share one recent result, so that a query that covers a thousand nodes is sent
+/// once.
 ///
-/// What a monitor alone asks of its node goes straight to it. Runs never come here: their evidence is their own.
+/// A probe that is unique to one monitor goes straight to its node. Runs never use this type, because they need their
+/// own evidence.
 struct SharingProber: ProbeRunner {
     let base: any ProbeRunner
     let answers: SharedAnswers
@@ -43,7 +45,7 @@ struct SharingProber: ProbeRunner {
             timeout: time ?? monitor.timeout ?? self.settings.timeout
         )
         order.become = monitor.probe.become
-        // Between two looks of one monitor there is always a new answer.
+        // With half the interval, each monitor still gets a new result every time.
         let lifetime = self.settings.interval(of: monitor).duration / 2
         let facts = await self.answers.answer(to: order, youngerThan: lifetime) { [order] in
             await self.base.probe(order, in: inventory).first?.facts ?? [:]
@@ -53,9 +55,9 @@ struct SharingProber: ProbeRunner {
 }
 
 extension NodeMonitor {
-    /// Whether others may ask the same: about any node, somebody who knows of many; of this node, another of its monitors.
+    /// Whether another monitor may send the same probe, either to a third party that covers many nodes or to this node.
     ///
-    /// Where others are asked about a silent node, each monitor goes its own way to them.
+    /// Probes are not shared if vantage nodes are configured.
     fileprivate func mayShare(with monitors: [NodeMonitor], in inventory: Inventory) -> Bool {
         // Only the probe runner can resolve a secret in the health rule.
         guard self.healthy?.text.contains(ConfiguredSecrets.referencePrefix) != true else {
@@ -69,14 +71,16 @@ extension NodeMonitor {
     }
 }
 
-/// Answers, and those who wait for one that is on its way.
+/// The cached results, and the callers that wait for one in flight.
 final class SharedAnswers: Sendable {
     private enum Entry {
         case asked(waiting: [CheckedContinuation<[String: Fact]?, Never>])
         case answered([String: Fact], at: ContinuousClock.Instant)
     }
 
-    /// Answers that are kept; when there are more, all that came are forgotten.
+    /// The maximum number of cached results.
+    ///
+    /// Beyond it, all completed ones are discarded.
     private static let limit = 10_000
 
     private let entries: Mutex<[ProbeRequest: Entry]> = Mutex([:])
@@ -99,7 +103,7 @@ final class SharedAnswers: Sendable {
         return facts
     }
 
-    /// What somebody else was told or will be; nothing for who is to ask.
+    /// Returns a cached or in-flight result, or `nil` if the caller must send the probe.
     private func known(_ order: ProbeRequest, youngerThan lifetime: Duration) async -> [String: Fact]? {
         await withCheckedContinuation { continuation in
             let facts: [String: Fact]?? = self.entries.withLock { entries in

@@ -4,13 +4,13 @@
 import Glibc
 package import RunVocabulary
 
-/// Tells systemd how we are, where systemd started us (`Type=notify`); otherwise nobody.
+/// Reports the daemon's state to systemd, if systemd started it with `Type=notify`.
 package struct SystemdNotifier: Sendable {
     private let path: String?
-    /// How long we may be silent before we are taken for dead; nothing if nobody minds.
+    /// The watchdog timeout, or `nil` if there is no watchdog.
     package let watchdog: Milliseconds?
 
-    /// Takes the environment that systemd gives a service.
+    /// Reads the environment that systemd gives a service.
     package init(environment: [String: String], process: Int32) {
         self.path = environment["NOTIFY_SOCKET"].flatMap { $0.isEmpty ? nil : $0 }
         let isForUs = environment["WATCHDOG_PID"].map { $0 == "\(process)" } ?? true
@@ -18,7 +18,7 @@ package struct SystemdNotifier: Sendable {
         self.watchdog = isForUs && microseconds > 0 ? Milliseconds(microseconds / 1_000) : nil
     }
 
-    /// Sends `READY=1`, `WATCHDOG=1` and the like; says whether somebody took it.
+    /// Sends a state such as `READY=1` or `WATCHDOG=1`, and returns whether it was accepted.
     @discardableResult
     package func say(_ state: String) -> Bool {
         guard let path = self.path else {
@@ -30,7 +30,7 @@ package struct SystemdNotifier: Sendable {
         guard bytes.count < MemoryLayout.size(ofValue: address.sun_path) else {
             return false
         }
-        // A socket without a file begins with a zero byte, which is written as '@'.
+        // An abstract socket's name starts with a zero byte, which is written as '@'.
         if bytes.first == UInt8(ascii: "@") {
             bytes[0] = 0
         }

@@ -5,38 +5,40 @@ import Monitoring
 import RunVocabulary
 import Synchronization
 
-/// How the watch is, for those who ask from outside its task.
+/// The daemon's health, readable from outside the monitor's task.
 final class DaemonHealth: Sendable {
     struct Reading: Hashable, Sendable {
-        /// When the watch last handled something, and when a look was last answered.
+        /// The times of the last handled event and the last probe result.
         var handled = Instant(milliseconds: 0)
         var looked = Instant(milliseconds: 0)
-        /// When the last round of looks was completed.
+        /// The time at which the last round of probes completed.
         var lastRound: Instant?
         var waitingAlerts = 0
         var crowdedRunbooks: [String] = []
-        /// Why our own connection is suspect, if it is.
+        /// The reason that our own connectivity is suspect, or `nil`.
         var blindness: String?
-        /// Alerts that are on their way from the door to the watch.
+        /// The alerts that were received but have not reached the monitor yet.
         var arriving = 0
-        /// Until when every time that came was handled, and how many are on their way to the store.
+        /// The time up to which cron occurrences were handled, and the number that are still being stored.
         var timesHandled = Instant(milliseconds: 0)
         var timesArriving = 0
-        /// Why nobody new can connect, if nobody can.
+        /// The reason that new connections are not accepted, or `nil`.
         var deafness: String?
-        /// Why the watch is about to end, if it is.
+        /// The reason that the daemon is about to exit, or `nil`.
         var failure: String?
-        /// What is known of conditions, with which the next watch goes on.
+        /// The condition state to persist across a restart.
         var conditions: [String: ConditionSnapshot] = [:]
-        /// What was decided last on each runbook.
+        /// The latest decisions for each runbook.
         var decisions: [String: [Decision]] = [:]
         var isFrozen = false
         var hasSeenAll = false
-        /// Whether that has been so since the daemon began: nodes that are added later make nobody wait.
+        /// Whether all nodes have been probed since startup.
+        ///
+        /// Nodes that are added later cause no further waiting.
         var hadSeenAll = false
     }
 
-    /// Far longer than the first looks take when they are hurried.
+    /// The timeout for the first probes, which is far longer than they take when expedited.
     private static let firstLooksPatience = Duration.seconds(60)
 
     private let reading = Mutex(Reading())
@@ -57,13 +59,15 @@ final class DaemonHealth: Sendable {
         }
     }
 
-    /// Sees to it that nobody waits for the first looks for ever.
+    /// Ends the wait for the first probes after a timeout.
     func boundFirstLooks() async {
         try? await Task.sleep(for: Self.firstLooksPatience, clock: .continuous)
         self.firstLooks.open()
     }
 
-    /// Why our own connection is suspect, if it is; right after a start that takes the first looks to know.
+    /// Returns the reason that our own connectivity is suspect, or `nil`.
+    ///
+    /// Right after startup it waits for the first probes.
     func blindness() async -> String? {
         await self.firstLooks.wait()
         return self.reading.withLock { reading in
@@ -71,7 +75,7 @@ final class DaemonHealth: Sendable {
         }
     }
 
-    /// Makes room for an alert for each of these runbooks, if there is room.
+    /// Reserves queue capacity for one alert for each of these runbooks, and returns whether there was enough.
     func admit(_ runbooks: [String]) -> Bool {
         self.reading.withLock { reading in
             let isCrowded = runbooks.contains(where: reading.crowdedRunbooks.contains)
@@ -86,10 +90,10 @@ final class DaemonHealth: Sendable {
 }
 
 extension DaemonHealth.Reading {
-    /// The watch is asked to do something every second, so to have done nothing for so long is to be stuck.
+    /// The monitor gets an event every second, so this much inactivity means that it is stuck.
     private static let patience = Milliseconds.seconds(10)
 
-    /// Why the watch is not well, if it is not.
+    /// Returns the reason that the daemon is unhealthy, or `nil`.
     func trouble(at moment: Instant, nodes: Int, staleAfter: Milliseconds) -> String? {
         if let failure = self.failure {
             return failure

@@ -8,11 +8,13 @@ package import RunPlan
 import RunVocabulary
 import Synchronization
 
-/// What the daemon counts, in the text format of Prometheus.
+/// The daemon's metrics, in the Prometheus text format.
 ///
-/// There are as many series as nodes, runbooks and kinds of effects, and nothing that a stranger sends makes a new one.
+/// The number of series depends only on the nodes, runbooks and effect classes. No client input creates a series.
 package final class DaemonMetrics: Sendable {
-    /// Seconds; a look that takes longer than the last of these has timed out.
+    /// The histogram bounds in seconds.
+    ///
+    /// A probe that exceeds the last one has timed out.
     static let bounds = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 3, 10]
 
     private struct Monitor: Hashable, Comparable {
@@ -48,7 +50,7 @@ package final class DaemonMetrics: Sendable {
     private struct State {
         var nodes: [String] = []
         var types: [String: String] = [:]
-        /// By node and monitor, in this order.
+        /// The monitors, sorted by node and then by name.
         var monitors: [Monitor] = []
         var looks: [Monitor: Looks] = [:]
         var health: [String: HealthModel.Health] = [:]
@@ -64,12 +66,12 @@ package final class DaemonMetrics: Sendable {
 
     enum AlertResult: String, CaseIterable {
         case accepted
-        /// The same was accepted before.
+        /// A duplicate of an accepted alert.
         case repeated
-        /// No runbook waits for it.
+        /// No runbook has a trigger for it.
         case unwatched
         case resolved
-        /// Not taken: wrong, unsigned, or too many.
+        /// Rejected as invalid, unauthenticated or over the limit.
         case refused
         /// Left out of a message by its sender.
         case truncated
@@ -83,7 +85,9 @@ package final class DaemonMetrics: Sendable {
         self.watch(inventory)
     }
 
-    /// From now on, of these nodes; of those that stay the counts go on.
+    /// Sets the monitored nodes.
+    ///
+    /// The counters of the remaining nodes are kept.
     func watch(_ inventory: Inventory) {
         let watched = inventory.nodes.filter { !$0.allMonitors.isEmpty }
         self.state.withLock { state in
@@ -195,15 +199,15 @@ package final class DaemonMetrics: Sendable {
         self.state.withLock { $0.notices += 1 }
     }
 
-    // MARK: Showing
+    // MARK: Rendering
 
-    /// What is true at this moment, besides what was counted.
+    /// The current values of the gauges.
     struct Moment {
         var waitingAlerts: Int
         var isFrozen: Bool
-        /// Seconds since 1970 at which the watch last made progress.
+        /// The Unix time at which the monitor last made progress.
         var heartbeat: Double
-        /// Seconds since 1970 at which every node had been looked at once more; nothing before the first time.
+        /// The Unix time at which the last round of probes completed, or `nil` before the first.
         var lastRound: Double?
     }
 

@@ -5,25 +5,26 @@ package import Dispatch
 import RunVocabulary
 import Synchronization
 
-/// The daemon's log, in which nobody waits: not for a disk, nor for whoever reads at the other end of a pipe.
+/// The daemon's log, which never blocks its callers on a disk or a pipe.
 ///
 /// ```
 ///     add ──┬──▶ backlog ──one queue──▶ write
-///           ├──▶ newest entries, for who asks later
-///           └──▶ those who follow
+///           ├──▶ newest entries, for later queries
+///           └──▶ followers
 /// ```
 ///
-/// Lines that come together are written together, a moment later, so that whoever logs wakes another thread for the first of them alone. Who has no time to
-/// put a line into words leaves that for then, too.
+/// Lines that arrive together are written together after a short delay, so only the first of them wakes the writer
+/// thread. A caller can also defer formatting until then.
 ///
-/// Each of the three has a limit. What the backlog has no room for is left out, and how much that was is written once there is room.
+/// Each of the three destinations is bounded. Entries that do not fit into the backlog are dropped, and their number is
+/// logged once there is space.
 package final class LogBuffer: Sendable {
     package struct Limits: Hashable, Sendable {
-        /// What `selfheal logs` can show of the past.
+        /// The number of past entries that `selfheal logs` can show.
         package var newest = 5_000
-        /// What waits to be written.
+        /// The number of entries that may wait to be written.
         package var backlog = 20_000
-        /// Who may follow at the same time, and how far each may fall behind.
+        /// The maximum number of followers, and how far each may fall behind.
         package var followers = 16
         package var behind = 2_000
 
@@ -31,9 +32,9 @@ package final class LogBuffer: Sendable {
     }
 
     private struct State {
-        /// What is still to be put into words.
+        /// The entries that are not formatted yet.
         var unworded: [@Sendable () -> [LogEntry]] = []
-        /// A ring: `next` is where the next entry goes once it is full.
+        /// A ring buffer, in which `next` is the write index once it is full.
         var newest: [LogEntry] = []
         var next = 0
         var backlog: [LogEntry] = []
@@ -43,17 +44,19 @@ package final class LogBuffer: Sendable {
         var lastFollower = 0
     }
 
-    /// How long the first line waits for others.
+    /// How long the first line waits to be batched with others.
     private static let pause = DispatchTimeInterval.milliseconds(5)
 
     private let limits: Limits
     private let write: @Sendable ([LogEntry]) -> Void
     private let queue = DispatchQueue(label: "selfheal.log")
     private let state = Mutex(State())
-    /// Held by whoever puts into words what waits for that, so that the order stays.
+    /// Held while pending entries are formatted, to preserve their order.
     private let wording = Mutex<Void>(())
 
-    /// `write` gets the entries in their order, and may take its time.
+    /// Creates a log.
+    ///
+    /// `write` receives the entries in order and may block.
     package init(limits: Limits = Limits(), write: @escaping @Sendable ([LogEntry]) -> Void) {
         self.limits = limits
         self.write = write
@@ -63,7 +66,7 @@ package final class LogBuffer: Sendable {
         self.add { [entry] }
     }
 
-    /// Takes down something whose words are found a moment later, by another thread.
+    /// Adds entries that another thread formats shortly afterwards.
     package func add(_ words: @escaping @Sendable () -> [LogEntry]) {
         let (mustWrite, isFull) = self.state.withLock { state in
             state.unworded.append(words)
@@ -74,7 +77,7 @@ package final class LogBuffer: Sendable {
             self.queue.asyncAfter(deadline: .now() + Self.pause) { self.drain() }
         }
         if isFull {
-            // Whoever writes is held up.
+            // The writer is stalled, so format the entries here.
             self.findWords()
         }
     }
@@ -136,7 +139,7 @@ package final class LogBuffer: Sendable {
         }
     }
 
-    /// Returns when everything so far is written, or patience is over.
+    /// Returns when all entries so far are written, or when the timeout passes.
     package func flush(within patience: DispatchTimeInterval) {
         let isDone = DispatchSemaphore(value: 0)
         self.queue.async {
@@ -146,9 +149,11 @@ package final class LogBuffer: Sendable {
         _ = isDone.wait(timeout: .now() + patience)
     }
 
-    /// The newest entries, the oldest of them first, and then those that come; nothing when too many follow already.
+    /// Returns the newest entries, oldest first, followed by new ones.
     ///
-    /// Who reads too slowly misses the oldest of what they have not read.
+    /// Returns `nil` if there are too many followers.
+    ///
+    /// A slow reader loses its oldest unread entries.
     package func entries(last count: Int, following: Bool) -> AsyncStream<LogEntry>? {
         let (stream, continuation) = AsyncStream.makeStream(
             of: LogEntry.self,
@@ -179,7 +184,7 @@ package final class LogBuffer: Sendable {
     }
 
     private func leave(_ number: Int) {
-        // Dropped outside the lock: its end may call us again.
+        // Release it outside the lock, because its termination handler may call back.
         let follower = self.state.withLock { $0.followers.removeValue(forKey: number) }
         _ = consume follower
     }

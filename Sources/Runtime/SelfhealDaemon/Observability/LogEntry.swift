@@ -3,7 +3,7 @@
 
 package import RunVocabulary
 
-/// One thing that the daemon did, saw or decided.
+/// One entry in the daemon's log.
 package struct LogEntry: Hashable, Sendable {
     package enum Level: String, Hashable, Sendable {
         case info
@@ -13,10 +13,10 @@ package struct LogEntry: Hashable, Sendable {
 
     package var at: Instant
     package var level: Level
-    /// What kind of thing it is, as a word to look for, such as `health` or `run_began`.
+    /// The searchable event name, such as `health` or `run_began`.
     package var event: String
     package var message: String
-    /// What it is about: `node`, `runbook`, `run`.
+    /// The fields that identify its subject, such as `node`, `runbook` and `run`.
     package var subject: [JSONMember]
 
     package init(at: Instant, level: Level, event: String, message: String, about subject: [JSONMember] = []) {
@@ -27,7 +27,9 @@ package struct LogEntry: Hashable, Sendable {
         self.subject = subject
     }
 
-    /// One line of JSON, without its end; `at` counts milliseconds since 1970.
+    /// One line of JSON without a line ending.
+    ///
+    /// `at` is in Unix milliseconds.
     package var json: String {
         let head = [
             JSONMember("at", .int(self.at.milliseconds)), JSONMember("level", .string(self.level.rawValue)),
@@ -36,7 +38,7 @@ package struct LogEntry: Hashable, Sendable {
         return JSON.object(head + self.subject + [JSONMember("message", .string(self.message))]).text
     }
 
-    /// Reads what ``json`` wrote; nothing if it is something else.
+    /// Parses the format of ``json``, and fails for any other text.
     package init?(json text: String) {
         guard let json = try? JSON(parsing: text), let members = json.members, let at = json["at"]?.intValue,
             let level = json["level"]?.stringValue.flatMap(Level.init), let event = json["event"]?.stringValue,

@@ -10,11 +10,11 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// Stores the alerts of a request and hands them to the watch.
+/// Stores the alerts of a request and passes them to the monitor.
 extension HTTPRoutes {
     private typealias Wanted = (runbook: String, alert: Alert)
 
-    /// Takes what can be read of a message in Alertmanager's format, whose sender is authenticated.
+    /// Accepts the readable alerts of an authenticated message in Alertmanager's format.
     func takeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
         let names = Set(self.runbooks.flatMap(\.alertNames))
         let now = self.engine.clock.now + self.engine.clock.offset
@@ -39,9 +39,11 @@ extension HTTPRoutes {
         return answer.status == 200 ? refusal : answer
     }
 
-    /// Takes the alerts that runbooks want; `unwanted` counts those of the request that the reader has left out.
+    /// Accepts the alerts that runbooks need.
     ///
-    /// Repeats and resolutions are taken even when the queue is full.
+    /// `unwanted` counts those that the reader has already dropped.
+    ///
+    /// Repeats and resolutions are accepted even when the queue is full.
     func take(_ alerts: [Alert], besides unwanted: Int = 0, of request: HTTPRequest) async -> HTTPAnswer {
         let runbooks = self.runbooks
         let firing = alerts.filter(\.isFiring).map { alert -> [Wanted] in
@@ -57,8 +59,8 @@ extension HTTPRoutes {
             self.metrics.alerts(.resolved, over)
         }
         do {
-            // The watch hears of resolutions before the store, or it would start runs for alerts that the store has closed.
-            // It hears of them again below, which covers alerts that another request stores in between.
+            // Send resolutions to the monitor before the store, or it could start runs for alerts that the store has
+            // closed. They are sent again below, which covers alerts that another request stores in between.
             let ended = alerts.filter { !$0.isFiring && $0.kind == .alert }
             if !ended.isEmpty {
                 self.send(.resolved(ended, at: self.engine.clock.now))
@@ -122,7 +124,7 @@ extension HTTPRoutes {
     private func store(_ wanted: [Wanted]) async throws -> Int {
         let isHandedOver = Atomic(false)
         do {
-            // The watch decides while the alerts are on their way to the disk, and the run that answers one gets there with it.
+            // The monitor decides while the alerts are being written, so a run that answers one shares its flush.
             let taken = try await self.engine.take(wanted) { taken in
                 isHandedOver.store(true, ordering: .relaxed)
                 self.pulse.update { $0.arriving -= wanted.count - taken.count }

@@ -11,29 +11,33 @@ import SelfhealEngine
 import Synchronization
 import SystemIO
 
-/// What the daemon says to those who ask over HTTP, and what it takes from them.
+/// The daemon's HTTP routes.
 ///
-/// Who sent something is known before it is read. What is answered with 200 is on disk.
+/// A sender is authenticated before its message is parsed, and a 200 response means that the message is durable.
 struct HTTPRoutes: Sendable {
     let engine: Engine
     let current: CurrentRunbooks
     let metrics: DaemonMetrics
     let pulse: DaemonHealth
-    /// Hands over to the watch.
+    /// Sends an event to the monitor.
     let send: @Sendable (MonitorEvent) -> Void
     let log: @Sendable (_ event: String, _ message: String, _ fields: [JSONMember]) -> Void
     /// Notifies `watch.channels`, unless they were notified on the same topic a short time ago.
     let report: @Sendable (MonitorNotice, _ topic: String) -> Void
     let nextIdentifier: @Sendable () -> String
 
-    /// How far the clocks of a sender and us may be apart; an older message is one that somebody recorded.
+    /// The allowed clock skew in seconds.
+    ///
+    /// An older message is treated as a replay.
     static let replayWindow = Int64(300)
 
     var runbooks: [WatchedRunbook] {
         self.current.watched
     }
 
-    /// Without the section, nobody is believed any more until the restart that closes the port.
+    /// The HTTP settings.
+    ///
+    /// If a reload removes them, all senders are refused until a restart closes the port.
     var settings: HTTPSettings? {
         self.engine.configuration.http
     }
@@ -55,9 +59,10 @@ struct HTTPRoutes: Sendable {
         return self.refused(request, HTTPAnswer(404, "not found; available paths: \(routes)\n"))
     }
 
-    // MARK: How we are
+    // MARK: Health and metrics
 
-    /// For ten thousand nodes that is megabytes of text, and an alert must not wait for it: it is written on another thread than that of the sockets.
+    /// Renders the metrics off the event loop, because ten thousand nodes produce megabytes and alerts must not wait
+    /// for that.
     private func metricsPage() async -> HTTPAnswer {
         await withTaskExecutorPreference(globalConcurrentExecutor) { await self.page() }
     }
@@ -75,7 +80,7 @@ struct HTTPRoutes: Sendable {
         return HTTPAnswer(200, text, contentType: "text/plain; version=0.0.4; charset=utf-8")
     }
 
-    /// Why the daemon is not well, if it is not.
+    /// The reason that the daemon is unhealthy, or `nil`.
     var trouble: String? {
         let configuration = self.engine.configuration
         return self.pulse.now.trouble(
@@ -93,7 +98,7 @@ struct HTTPRoutes: Sendable {
         if let trouble = self.trouble {
             return HTTPAnswer(503, trouble + "\n")
         }
-        // Heard by whoever was connected before.
+        // Only clients that were already connected can receive this.
         if let deafness = self.pulse.now.deafness {
             return HTTPAnswer(503, deafness + "\n")
         }
@@ -102,7 +107,7 @@ struct HTTPRoutes: Sendable {
             : HTTPAnswer(503, "some nodes have not been probed yet\n")
     }
 
-    // MARK: What is sent to us
+    // MARK: Alerts and webhooks
 
     /// The refusal of a sender that may not post in Alertmanager's format, or `nil` if it may.
     func refusal(ofAlertSender request: HTTPRequest) -> HTTPAnswer? {
@@ -125,7 +130,7 @@ struct HTTPRoutes: Sendable {
         return await withTaskExecutorPreference(globalConcurrentExecutor) { await self.takeLargeMessage(request) }
     }
 
-    /// Larger messages are read on another thread than that of the sockets.
+    /// Larger messages are parsed off the event loop.
     private static let inlineBytes = 64 << 10
 
     @concurrent private func takeLargeMessage(_ request: HTTPRequest) async -> HTTPAnswer {
@@ -141,7 +146,7 @@ struct HTTPRoutes: Sendable {
         }
         let identifier: String
         switch webhook.key {
-        // Signed once, taken once: whoever repeats a message repeats its signature.
+        // A replayed message has the same signature, so the signature serves as its deduplication key.
         case .signature: identifier = request.header(Self.signatureHeader) ?? ""
         case .token, .open:
             identifier = request.header("idempotency-key").map { Alert.keyMark + $0 } ?? self.nextIdentifier()
@@ -158,7 +163,7 @@ struct HTTPRoutes: Sendable {
 
     private static let signatureHeader = "x-selfheal-signature"
 
-    /// Why we do not believe who sent it, if we do not.
+    /// Returns the response for a sender that fails authentication, or `nil`.
     private func refusal(of request: HTTPRequest, _ key: HTTPSettings.Key) -> HTTPAnswer? {
         switch key {
         case .open: return nil

@@ -5,22 +5,24 @@ package import Monitoring
 package import RunPlan
 package import RunVocabulary
 
-/// What an engine that watches is asked and told.
+/// The callbacks through which an engine talks to its daemon.
 package struct AttachedDaemon: Sendable {
-    /// Says why runbooks did or did not start; nothing for a runbook that is not watched.
+    /// Explains why runbooks did or did not start.
+    ///
+    /// Returns `nil` for a runbook that is not watched.
     let explain: @Sendable (_ runbook: String?) async -> String?
-    /// Says why a run must not begin although people agree, if it must not.
+    /// Returns the reason that an approved run must not start, or `nil`.
     let admit: @Sendable (RunID) async -> String?
-    /// Says why our own connection is suspect, if it is.
+    /// Returns the reason that our own connectivity is suspect, or `nil`.
     let blindness: @Sendable () async -> String?
-    /// Hears of a freeze, or of its end, once that is durable.
+    /// Called once a freeze or its end is durable.
     let changed: @Sendable (Freeze?, PersonName) -> Void
-    /// Hears that a run which has ended has nothing in doubt any more.
+    /// Called when an ended run has no doubts left.
     let settled: @Sendable (RunID) -> Void
-    /// Whether this very plan is one that may start by itself.
+    /// Whether this exact plan is one of the watched runbooks.
     let watches: @Sendable (Plan) -> Bool
     let nextRun: @Sendable () -> RunID
-    /// Takes a run that a person asked for; says whether it will see to it.
+    /// Submits a manual run, and returns whether the daemon accepted it.
     let carryOut: @Sendable (ManualRun) -> Bool
 
     package init(

@@ -10,16 +10,16 @@ import RunbookSource
 import SelfhealConfiguration
 import Synchronization
 
-/// A run that a person asked for, on its way to whoever drives it.
+/// A manual run that is being passed to the daemon.
 package struct ManualRun: Sendable {
     package let binding: RunBinding
     package let source: String
     package let isAnyway: Bool
-    /// Hears of it until its end, or that it does not begin.
+    /// Receives the run's progress, or its refusal.
     package let follower: RunFollower
 }
 
-/// Runs that people ask for while an engine watches.
+/// Accepts manual runs while the daemon is running.
 extension Engine {
     package func start(_ order: ManualRunOrder, as principal: Principal) async -> AsyncStream<RunProgress> {
         let follower = RunFollower()
@@ -46,7 +46,9 @@ extension Engine {
         return follower.stream
     }
 
-    /// Holds an order against what this engine knows; what the client has checked is checked again, because a client can say anything.
+    /// Validates a request and binds it to this engine's configuration.
+    ///
+    /// The client is untrusted, so its checks are repeated.
     private func bind(
         _ order: ManualRunOrder,
         for principal: Principal,
@@ -58,7 +60,7 @@ extension Engine {
         guard !settled.diagnostics.hasErrors else {
             throw ControlFailure(.invalid, Self.list(settled.diagnostics.map(\.message)))
         }
-        // A runbook can do whatever the engine's user can, which is more than to be listened to.
+        // An arbitrary runbook can do anything that the engine's user can, so socket access is not enough.
         guard principal.isPrivileged || watch.watches(settled.plan) else {
             throw ControlFailure(
                 .forbidden,
@@ -110,7 +112,7 @@ extension ControlFailure {
 }
 
 extension ManualRunOrder {
-    /// What is wrong with its parameters, if something is.
+    /// The problem with its parameters, if any.
     fileprivate var misfit: String? {
         for parameter in self.plan.parameters {
             let name = parameter.name

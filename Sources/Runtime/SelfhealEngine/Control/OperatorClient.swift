@@ -10,14 +10,16 @@ import SQLiteStorage
 package import SelfhealConfiguration
 package import SocketAPI
 
-/// Brings what an operator says to a run: through the engine that holds the store, or into the store when nobody does.
+/// Delivers an operator's request through the running engine, or directly to the store if there is none.
 package struct OperatorClient: Sendable {
     let configuration: SelfhealConfiguration
     let patience: Duration
     private let notice: Duration
     private let onDelay: @Sendable (String) -> Void
 
-    /// An engine may take as long as `patience`; after `notice`, `onDelay` is told once who has not answered yet.
+    /// Creates a client that waits up to `patience` for the engine.
+    ///
+    /// After `notice`, `onDelay` is called once with the engine's description.
     package init(
         configuration: SelfhealConfiguration,
         patience: Duration = .seconds(30),
@@ -37,7 +39,9 @@ package struct OperatorClient: Sendable {
         return try await self.sendToStore(request)
     }
 
-    /// A freeze without an engine is written down for the next one.
+    /// Sends a request.
+    ///
+    /// Without an engine, a freeze is persisted for the next one.
     package func send(_ request: DaemonRequest) async throws(EngineError) -> OperatorAnswer {
         if let answer = try await self.ask(request) {
             return answer
@@ -57,9 +61,9 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    /// Asks the engine for a run, and tells `hear` of it until its end, or until that has heard enough.
+    /// Requests a run, and passes its progress to `hear` until it ends or `hear` returns `false`.
     ///
-    /// - Returns: whether an engine was there to be asked.
+    /// - Returns: Whether an engine was running.
     package func follow(_ request: StartRunRequest, _ hear: (RunProgress) throws -> Bool) async throws -> Bool {
         guard let client = try self.connect() else {
             return false
@@ -75,9 +79,9 @@ package struct OperatorClient: Sendable {
         return true
     }
 
-    /// The log of the engine that runs, a line at a time.
+    /// Reads the running engine's log line by line.
     ///
-    /// - Throws: ``EngineError`` when none runs, or when it ends.
+    /// - Throws: ``EngineError`` if no engine is running, or if it exits.
     package func readLog(
         _ request: LogRequest,
         _ body: (String) -> Void
@@ -103,7 +107,7 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    /// Nothing when no engine listens.
+    /// Returns `nil` if no engine is listening.
     private func connect() throws(EngineError) -> ControlClient? {
         do throws(ControlError) {
             let path = "\(self.configuration.storeFolder)/\(Engine.socketName)"
@@ -116,7 +120,7 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    /// Nothing when no engine is there to answer.
+    /// Returns `nil` if no engine is running.
     private func ask(_ request: some Encodable & Sendable) async throws(EngineError) -> OperatorAnswer? {
         guard let client = try self.connect() else {
             return nil
@@ -143,7 +147,7 @@ package struct OperatorClient: Sendable {
         }
     }
 
-    /// Who should answer, for people.
+    /// A description of the engine for messages.
     private var engine: String {
         let process = StoreStatus.engine(ofStoreIn: self.configuration.storeFolder)
         return process.map { "the engine, process \($0)," } ?? "the engine"

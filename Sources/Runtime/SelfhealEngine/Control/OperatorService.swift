@@ -7,25 +7,28 @@ package import RunVocabulary
 package import SelfhealConfiguration
 import SystemIO
 
-/// A run that can be looked at and spoken to, whether an engine drives it or it rests in the store.
+/// A run that can be inspected and sent events, whether an engine drives it or it is only in the store.
 package protocol ReachableRun: Sendable {
     var id: RunID { get }
-    /// The machine as it is after the last event.
+    /// Returns the machine after the last event.
     func machine() async throws -> RunMachine
-    /// Makes the event durable and hands it to the run; says whether the run took it.
+    /// Persists an event and applies it to the run.
+    ///
+    /// Returns whether the run accepted it.
     func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool
-    /// People are about to agree that it begins: it takes what it locks, or says why it must not begin yet.
+    /// Takes the run's locks before its start is approved, or returns the reason that it cannot start yet.
     func prepareToBegin() async throws -> String?
 }
 
 extension ReachableRun {
-    /// Without an engine nothing begins, and the next one sees to the locks.
+    /// Without an engine nothing starts, and the next engine takes the locks.
     package func prepareToBegin() async throws -> String? { nil }
 }
 
-/// Decides who may say what to a run, and tells them what became of it.
+/// Authorizes operators' requests to a run, and reports their results.
 ///
-/// The same rules hold for the engine, which asks the kernel who is at the other end of its socket, and for a command that holds the idle store.
+/// The same rules apply in the engine, which gets the peer's user from the kernel, and in a command that opens an idle
+/// store.
 package struct OperatorService: Sendable {
     private let people: [Person]
     private let allowsSpeakingForOthers: Bool
@@ -184,7 +187,7 @@ package struct OperatorService: Sendable {
         return .settled(step: step, happened: settlement.happened)
     }
 
-    /// What the machine would say to an event that came now, without telling it.
+    /// Returns the notes that an event would produce now, without changing the run.
     private static func notes(
         of machine: RunMachine,
         _ event: (Instant) -> RunEvent
@@ -198,7 +201,7 @@ package struct OperatorService: Sendable {
 }
 
 extension RunNote {
-    /// Whether the step has come out well.
+    /// Whether this note reports the step's success.
     fileprivate func lets(_ step: StepKey) -> Bool {
         if case .left(step, .succeeded, _) = self { true } else { false }
     }

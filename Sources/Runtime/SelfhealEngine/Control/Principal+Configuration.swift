@@ -51,7 +51,7 @@ extension Principal {
     }
 }
 
-/// The user of the machine that this process runs as.
+/// The local user that this process runs as.
 package enum UnixUser {
     package static var current: String? {
         var entry = passwd()

@@ -8,18 +8,22 @@ package import RunPorts
 package import RunVocabulary
 import Synchronization
 
-/// Tells whoever asked for a run what happens in it, for as long as they listen.
+/// Streams a run's progress to its requester while they are connected.
 ///
-/// The run waits for nobody: who reads so slowly that too much piles up is left behind, and can still read the journal.
+/// The run never waits. A reader that falls too far behind is dropped, and can still read the journal.
 package final class RunFollower: RunObserver {
-    /// News that may wait for a reader; a step on a thousand hosts makes some thousands at once.
+    /// The maximum number of queued updates.
+    ///
+    /// A step on a thousand hosts produces thousands at once.
     private static let backlog = 20_000
-    /// Of what a command prints in one piece.
+    /// The maximum size of one chunk of command output.
     private static let longestPiece = 64 << 10
 
     private let news: AsyncStream<RunProgress>.Continuation
     let stream: AsyncStream<RunProgress>
-    /// Whether anybody still listens; a run may take hours longer.
+    /// Whether the requester is still connected.
+    ///
+    /// The run may continue for hours afterwards.
     private let isHeard = Atomic(true)
 
     init() {
@@ -42,14 +46,14 @@ package final class RunFollower: RunObserver {
         self.tell(.began(binding, freeze: freeze))
     }
 
-    /// The last that there is to say.
+    /// Sends the final update.
     package func end(_ news: RunProgress) {
         self.tell(news)
         self.news.finish()
     }
 
     private func tell(_ news: RunProgress) {
-        // What cannot be told in full would not be understood: the rest is left out, too.
+        // After a dropped update the rest would be unintelligible, so drop it too.
         guard self.isHeard.load(ordering: .relaxed) else {
             return
         }

@@ -101,7 +101,7 @@ package struct DryRun {
         }
     }
 
-    /// As many votes as the gate needs, of people who could give them.
+    /// Returns as many votes as the gate needs, from eligible approvers.
     private func approvals(of gate: Gate, at moment: Instant) -> [RunEvent] {
         (1...gate.needed).map { number in
             let person = PersonName("somebody-\(number)")
@@ -114,12 +114,12 @@ package struct DryRun {
     }
 
     private struct Walk {
-        /// The steps whose acts would have been sent.
+        /// The steps whose actions would have been sent.
         var acted: Set<StepKey> = []
-        /// Whether one of them would have changed the cluster.
+        /// Whether any of those actions would have changed the cluster.
         var didAct = false
         var assumed: AssumedResults
-        /// Where people would have to agree first.
+        /// The gates that would need approval.
         var gates: [String] = []
         var end: String?
         var wasRefused = false
@@ -189,7 +189,7 @@ package struct DryRun {
         case .finish(let outcome, let reason):
             walk.end = "the run would end as \(outcome.rawValue)\(reason.isEmpty ? "" : ": \(reason)")"
             return nil
-        // It did not succeed: nothing was sent, which has been said.
+        // Do not report success: nothing was sent, and that has already been printed.
         case .note(.left(let step, .succeeded, _)) where walk.acted.contains(step): return nil
         case .note(let note):
             if case .entered(let step, _, _) = note, let source = walk.assumed.result(neededBy: step) {

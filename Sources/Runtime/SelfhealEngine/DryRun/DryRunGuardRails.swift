@@ -21,7 +21,7 @@ struct DryRunGuardRails {
     private let limits: BlastRadiusLimits
     private let freeze: Freeze?
     private let probes: AdmissionProbes
-    /// Time stands still, so that a node that the dry run would have stopped stays absent.
+    /// The fixed current time, so that a node that the dry run would have stopped stays unavailable.
     private let now: Instant
     private var hasTakenDown = false
     private var hasStarted = false
@@ -38,11 +38,12 @@ struct DryRunGuardRails {
         }
     }
 
-    /// Judges an action, and supposes that it was carried out unless it is refused.
+    /// Checks an action against the guard rails and, unless it is refused, assumes that it was executed.
     mutating func judge(_ act: Action) async -> Verdict {
         var ticket = self.ledger.announce(act, in: self.admission.inventory, at: self.now)
         let checks = self.admission.checks(for: act)
-        // After a supposed start the probes would show too few nodes, and could cause a refusal that the real run would not meet.
+        // After an assumed start the probes would show too few nodes, and could cause a refusal that the real run would
+        // not meet.
         let observations = self.hasStarted ? nil : await self.probes.run(checks)
         var evidence = Admission.Evidence(now: self.now, limits: self.limits, observations: observations)
         evidence.freeze = self.freeze?.refusal

@@ -8,7 +8,7 @@ package import RunPlan
 import RunPorts
 package import RunVocabulary
 
-/// Carries out the checks of ``Admission`` on a live cluster, for the engine and for the dry run.
+/// Executes the checks of ``Admission`` on a live cluster, for the engine and for the dry run.
 package struct AdmissionProbes: Sendable {
     let runner: any ProbeRunner
     let inventory: Inventory

@@ -6,14 +6,16 @@ import RunCore
 import RunPlan
 import RunVocabulary
 
-/// When a run takes what it locks: before its first step, or when people have agreed that it begins.
+/// Takes a run's locks before its first step, or once its start is approved.
 extension Engine {
-    /// A triggered run is started when nobody has the lock; whoever has taken it in the same moment is waited for at least so long.
+    /// The minimum lock wait of a triggered run.
+    ///
+    /// It starts only when the lock is free, but another run may take it at the same moment.
     private static let leastWait = Milliseconds.minutes(10)
-    /// What people have agreed to has no way back to not having begun.
+    /// The lock wait of an approved run, which can no longer be refused as never started.
     private static let longestWait = Milliseconds.minutes(365 * 24 * 60)
 
-    /// - Returns: why the run must not begin, if it must not.
+    /// Takes a run's locks, and returns the reason that it must not start, or `nil`.
     func takeLocks(
         for binding: RunBinding,
         isNew: Bool,
@@ -31,7 +33,7 @@ extension Engine {
             try await self.locks.leaveOpen(binding)
             return nil
         }
-        // People may have agreed while no engine was there to take them.
+        // The start may have been approved while no engine was running to take the locks.
         guard machine?.outcome == nil,
             try await self.locks.take(for: binding, waitingAtLeast: Self.longestWait, waits: waits) != nil
         else {
@@ -42,7 +44,7 @@ extension Engine {
 }
 
 extension RunMachine {
-    /// Whether people have not answered yet if the run may begin.
+    /// Whether the run still waits for approval to start.
     package var isAskedWhetherToBegin: Bool {
         let plan = self.binding.plan
         return self.outcome == nil && plan.asksWhetherToBegin

@@ -8,9 +8,9 @@ import RunVocabulary
 import Synchronization
 import SystemIO
 
-/// Keeps a freeze in the store, where it outlives every engine.
+/// Persists the freeze in the store, so that it outlives the engine.
 ///
-/// Whoever holds the store alone writes there, so what was read once stays true until it is changed here.
+/// Only the store's holder writes to it, so a value that was read stays valid until it is changed here.
 package final class FreezeStore: Sendable {
     private enum Knowledge {
         case unread
@@ -27,12 +27,12 @@ package final class FreezeStore: Sendable {
         self.store = store
     }
 
-    /// The freeze that holds, if one does.
+    /// Returns the active freeze, if any.
     package func current() async throws -> Freeze? {
         if case .unread = self.knowledge.withLock({ $0 }) {
             let stored = try await self.store.value(for: StateKeys.freeze)
             self.knowledge.withLock { knowledge in
-                // One that was kept meanwhile is newer.
+                // A value that was stored in the meantime is newer.
                 if case .unread = knowledge {
                     knowledge = .known(stored)
                 }
@@ -41,7 +41,9 @@ package final class FreezeStore: Sendable {
         return self.known
     }
 
-    /// The same for whoever cannot wait, once ``current()`` has been asked.
+    /// The active freeze for synchronous callers.
+    ///
+    /// It is valid once ``current()`` has been called.
     var known: Freeze? {
         if case .known(let freeze) = self.knowledge.withLock({ $0 }) { freeze } else { nil }
     }
@@ -71,7 +73,7 @@ package final class FreezeStore: Sendable {
         }
     }
 
-    /// Makes a freeze, or its end, durable; it holds from then on.
+    /// Persists a freeze or its end, which then takes effect.
     func keep(_ freeze: Freeze?) async throws {
         try await self.store.set(StateKeys.freeze, to: freeze)
         self.knowledge.withLock { $0 = .known(freeze) }

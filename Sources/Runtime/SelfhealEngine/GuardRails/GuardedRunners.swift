@@ -37,7 +37,7 @@ struct GuardedRequests: RequestRunner {
         await self.guardRails.send(act) { await self.base.send(act) }
     }
 
-    /// To find out what became of a request is to send it again, and may be to send it for the first time.
+    /// Inquiring about a request resends it, possibly for the first time, so the guard rails apply.
     func inquire(_ act: Action) async -> CommandReport {
         guard act.repeating != .never else {
             return await self.base.inquire(act)

@@ -7,13 +7,13 @@ import RunPorts
 import RunStorage
 import RunVocabulary
 
-/// Decides which run may begin, where runbooks say what they lock.
+/// Manages the locks that runbooks declare.
 ///
-/// A lock is kept in the store and belongs to a run from its first step until it has ended: also while the run rests without an engine,
-/// because what it began may still be going on. A run that has ended blocks nobody, however it ended. A run whose journal is damaged
-/// can never end and blocks nobody either: a person has been told. All locks of a run are taken at once, or none.
+/// A lock is stored and belongs to a run from its first step until its end, even while no engine is running, because
+/// its commands may still be running. An ended run holds no locks, and neither does a run with a corrupt journal, which
+/// can never end and has been reported. A run takes all its locks atomically.
 ///
-/// A run that begins with the question whether it may has done nothing until people agree, and locks nothing: a slow answer holds up nobody.
+/// A run that waits for approval to start holds no locks, so a slow approver blocks no other run.
 actor LockManager {
     private struct Conflict {
         let lock: PlanLock
@@ -25,12 +25,14 @@ actor LockManager {
         }
     }
 
-    /// Pause between two looks; a holder may end in another process than this.
+    /// The polling interval.
+    ///
+    /// The holder may end in another process.
     private static let pause = Duration.milliseconds(200)
 
     private let store: any Store
     private let now: @Sendable () -> Instant
-    /// Runs that take their locks when people have agreed that they begin.
+    /// The runs that take their locks once their start is approved.
     private var asked: [RunID: [PlanLock]] = [:]
 
     init(store: any Store, now: @escaping @Sendable () -> Instant) {
@@ -38,9 +40,11 @@ actor LockManager {
         self.now = now
     }
 
-    /// Takes the locks of a run, and waits for each as long as its runbook says, or longer; `waits` hears when that begins and when it is over.
+    /// Takes a run's locks, waiting at least as long as its runbook allows.
     ///
-    /// - Returns: why the run must not begin, or nothing when the locks are its own.
+    /// `waits` is called when the wait starts and ends.
+    ///
+    /// - Returns: The reason that the run must not start, or `nil` if it holds the locks.
     func take(
         for binding: RunBinding,
         waitingAtLeast least: Milliseconds = .zero,
@@ -71,13 +75,14 @@ actor LockManager {
         return nil
     }
 
-    /// The run is asking whether it may begin; an earlier engine may have ended between taking its locks and writing the answer down.
+    /// Releases the locks of a run that waits for approval, because a previous engine may have crashed between taking
+    /// them and journaling the vote.
     func leaveOpen(_ binding: RunBinding) async throws {
         try await self.giveBack(binding.plan.locks, of: binding.run)
         self.asked[binding.run] = binding.plan.locks
     }
 
-    /// Takes the locks of a run that people are about to let begin; says why they must not yet, if somebody has them.
+    /// Takes the locks of a run whose start is being approved, or returns the reason that they are unavailable.
     func begin(_ run: RunID) async throws -> String? {
         guard let locks = self.asked[run] else {
             return nil
@@ -89,7 +94,7 @@ actor LockManager {
         return nil
     }
 
-    /// Gives back what an ended run held.
+    /// Releases an ended run's locks.
     func giveBack(_ locks: [PlanLock], of run: RunID) async throws {
         self.asked[run] = nil
         guard !locks.isEmpty else {
@@ -102,7 +107,8 @@ actor LockManager {
         }
     }
 
-    /// Only one run is looked at at a time, so that no two take the same lock, and none loses what it has just taken over from one that has ended.
+    /// Serializes lock operations, so that two runs never take the same lock, and none loses a lock that it has just
+    /// taken over.
     private var isBusy = false
 
     private func waitForTurn() async throws {

@@ -7,11 +7,11 @@ import RunPlan
 package import RunStorage
 package import RunVocabulary
 
-/// An act that may have changed the world, and when it began.
+/// An action that may have changed the cluster, and its start time.
 typealias BegunChange = (act: Action, at: Instant)
 
 extension RunBinding {
-    /// The acts of a journal that may have changed the world, in the order in which they began.
+    /// Returns the actions in a journal that may have changed the cluster, in start order.
     func changes(in history: [RunEvent]) -> [BegunChange] {
         guard !history.isEmpty else {
             return []
@@ -27,7 +27,7 @@ extension RunBinding {
             case .ended(let effect, let report, _) where report.wasNeverSent: unsent.insert(effect)
             default: break
             }
-            // A journal that contradicts its plan stops the run where it is driven.
+            // A journal that contradicts its plan is reported when the run is driven.
             for case .act(let act) in (try? machine.handle(event)) ?? [] where act.effectClass.changesTheWorld {
                 decided[act.effect] = act
             }

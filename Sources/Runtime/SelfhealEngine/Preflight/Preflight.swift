@@ -6,23 +6,23 @@ package import RunPlan
 import RunVocabulary
 package import SelfhealConfiguration
 
-/// A place where a runbook asks for what the configuration does not have.
+/// A place where a runbook needs something that the configuration lacks.
 package struct PreflightProblem: Hashable, Sendable {
-    /// Nothing when it is the runbook as a whole, as with its `targets`.
+    /// `nil` for the runbook as a whole, such as its `targets`.
     package var place: Place?
-    /// The selection that it is about, if it is about one.
+    /// The selection concerned, if any.
     package var selection: String?
-    /// The word of the step, or of the selection, that the configuration does not know.
+    /// The name in the step or selection that the configuration does not define.
     package var word: String?
     package var message: String
     package var help: String
-    /// Whether it can turn out not to matter.
+    /// Whether it may turn out not to matter.
     package var isWarning = false
 }
 
-/// Compares a runbook with the configuration that it is to run with, before anything starts.
+/// Checks a runbook against the configuration before a run starts.
 ///
-/// All of this would come out in the course of the run too, one at a time and at night.
+/// The run would hit the same problems, but one at a time and during an incident.
 package struct Preflight {
     private let preview: PlanPreview
     private let binding: RunBinding
@@ -36,7 +36,7 @@ package struct Preflight {
         self.channels = channels
     }
 
-    /// In the order of the runbook.
+    /// The entries in runbook order.
     package var misfits: [PreflightProblem] {
         self.binding.plan.selections.flatMap(self.misfits) + self.unknownClusters
             + self.preview.steps.flatMap(self.misfits)
@@ -106,7 +106,7 @@ package struct Preflight {
     private func misfits(of step: PlanPreview.Step) -> [PreflightProblem] {
         let state = step.state
         var found: [Problem] = []
-        // Of a selection that no node is in, that has been said once for all steps.
+        // An empty selection has already been reported once for all steps.
         if self.hasNoTarget(step), !self.binding.plan.selections.contains(where: { $0.name == state.action.selection })
         {
             let help = "a step without targets is refused"
@@ -124,7 +124,7 @@ package struct Preflight {
         return found.map { PreflightProblem(place: state.place, word: $0.word, message: $0.message, help: $0.help) }
     }
 
-    /// How many of the steps are named that an empty selection leaves without a target.
+    /// The maximum number of steps to name for an empty selection.
     private static let namedSteps = 3
 
     private func hasNoTarget(_ step: PlanPreview.Step) -> Bool {
@@ -135,7 +135,7 @@ package struct Preflight {
         }
     }
 
-    /// A loop over nothing does nothing, and that is fine.
+    /// Whether the step is a loop, for which an empty list is fine.
     private func isLoop(_ state: PlanState) -> Bool {
         if case .forEach = state.action { true } else { false }
     }
@@ -143,7 +143,7 @@ package struct Preflight {
     private struct Problem {
         let message: String
         let help: String
-        /// What of the step is to blame, where it is one word.
+        /// The offending word in the step, if there is one.
         let word: String?
 
         init(_ message: String, _ help: String, word: String? = nil) {
@@ -194,9 +194,9 @@ package struct Preflight {
         return problems + (action.verify.map { self.problems(with: $0.probe, step) } ?? [])
     }
 
-    /// What is wrong with the nodes that a step is about.
+    /// Returns the problems with a step's target nodes.
     ///
-    /// Of computed targets each may be left out, so only what fits none of them is surely wrong.
+    /// Any computed target may be excluded at run time, so only a problem that affects all candidates is certain.
     private func problems(
         on step: PlanPreview.Step,
         where isWrong: (Node) -> Bool,
@@ -216,7 +216,7 @@ package struct Preflight {
         return [Problem(message(wrong.map(\.name.text).joined(separator: ", ")), help, word: word)]
     }
 
-    // MARK: People
+    // MARK: Approvers
 
     private func problems(withChannels channels: [String]) -> [Problem] {
         channels.filter { !self.channels.contains($0) }.map { channel in
@@ -268,7 +268,7 @@ package struct Preflight {
 }
 
 extension PlanAction {
-    /// The selection that it is about, if its targets are one as it stands.
+    /// The selection that it targets, if its targets are exactly one selection.
     fileprivate var selection: String? {
         switch self {
         case .probe(let action): action.targets?.nodes.text

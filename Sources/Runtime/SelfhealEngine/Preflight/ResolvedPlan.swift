@@ -6,10 +6,12 @@ import RunVocabulary
 package import RunbookSource
 package import SelfhealConfiguration
 
-/// A plan with the settings and defaults of a configuration in it.
+/// A plan with a configuration's settings and defaults applied.
 package struct ResolvedPlan: Sendable {
     package let plan: Plan
-    /// What is wrong with the configuration as far as this runbook reads it; with an error, the plan is not the one that was meant.
+    /// The configuration's problems that affect this runbook.
+    ///
+    /// If there is an error, the plan must not be used.
     package let diagnostics: [Diagnostic]
 
     package init(_ plan: Plan, by configuration: SelfhealConfiguration) {
@@ -25,7 +27,8 @@ package struct ResolvedPlan: Sendable {
                 diagnostics.append(.badSettingValue(setting, misfit.setting.kind, runbook: misfit.runbook))
             }
         }
-        // Other runbooks have other settings, so a strange name is a slip only if it is near one that is still to be given.
+        // Other runbooks have other settings, so an unknown name is a typo only if it resembles one that has no value
+        // yet.
         let declared = plan.allSettings.map(\.setting.name)
         let open = declared.filter { values[$0] == nil }
         for setting in given where !declared.contains(setting.name.value) {

@@ -6,14 +6,16 @@ import RunExecutor
 import RunPlan
 import RunVocabulary
 
-/// Reads the secrets of a run where its parameters say that they are; they are never written anywhere.
+/// Resolves a run's secret references.
+///
+/// The values are never written anywhere.
 enum SecretReader {
-    /// Longest secret: a key file, with much room.
+    /// The maximum size of a secret, with ample room for a key file.
     private static let limit = 64 * 1_024
 
-    /// Every secret of the run.
+    /// Reads all secrets of a run.
     ///
-    /// - Throws: ``EngineError`` that names each one that is not there, and where it was looked for.
+    /// - Throws: ``EngineError`` that names each missing secret and where it was expected.
     static func read(_ references: [String: SecretReference]) throws(EngineError) -> RunSecrets {
         var values: [String: Secret<String>] = [:]
         var missing: [String] = []
@@ -46,7 +48,7 @@ enum SecretReader {
 
     /// The file's text without the line break at its end.
     private static func contents(of path: String) -> Result<String, Problem> {
-        // A pipe that nobody writes to would hold us up for good.
+        // Open without blocking, because a pipe without a writer would hang forever.
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)
         guard file >= 0 else {
             return .failure(Problem(message: "\(path) cannot be read: \(String(cString: strerror(errno)))"))

@@ -9,12 +9,13 @@ package import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
 
-/// What was sent to us, on disk.
+/// Persists incoming alerts.
 extension Engine {
-    /// Makes alerts durable, each for the runbook that it asks for; those that were taken before are left out.
+    /// Persists alerts, each for the runbook that it triggers, and omits duplicates.
     ///
-    /// `beforeFlush` hears of them a flush earlier, and must not wait. What is begun for them from there on is on disk together with them or not at all, and
-    /// the flush waits for it; whatever is not begun at once must be given to ``leaveWaiting(_:)``.
+    /// `beforeFlush` receives them before the flush and must not block. A run that is then started for an alert becomes
+    /// durable together with it, and the flush waits for that. Pass the alerts that start nothing at once to
+    /// ``leaveWaiting(_:)``.
     package func take(
         _ alerts: [(runbook: String, alert: Alert)],
         beforeFlush: (@Sendable ([AcceptedAlert]) -> Void)? = nil
@@ -50,12 +51,14 @@ extension Engine {
         }
     }
 
-    /// Nothing is begun for these alerts yet, and nobody need wait for it.
+    /// Declares that no run starts for these alerts yet, so that the flush need not wait.
     package func leaveWaiting(_ alerts: [AcceptedAlert]) {
         self.store.leaveUnanswered(alerts.map(\.number))
     }
 
-    /// Alerts without an answer; what an earlier version wrote and this one cannot read is answered.
+    /// Returns the unanswered alerts.
+    ///
+    /// Those that an earlier version wrote and this one cannot read are answered.
     package func waitingAlerts() async throws -> [AcceptedAlert] {
         var accepted: [AcceptedAlert] = []
         var upgraded: [AlertRow] = []
@@ -81,7 +84,7 @@ extension Engine {
         return accepted
     }
 
-    /// Alerts with an answer on which it depends what these plans make of the next one, beside those that wait.
+    /// Returns the answered alerts that still affect these plans' occurrence counts and inhibit rules.
     package func countedAlerts(for plans: [Plan], beside waiting: [AcceptedAlert]) async throws -> [AcceptedAlert] {
         var counted: [AcceptedAlert] = []
         for plan in plans {
@@ -89,7 +92,7 @@ extension Engine {
                 continue
             }
             let oldest = waiting.filter { $0.runbook == plan.runbook }.map(\.at).min() ?? self.clock.now
-            // A count begins anew each time that it is full, and where that was shows only from the beginning.
+            // A count resets whenever it reaches its threshold, so it can be restored only from the beginning.
             let isCounted = plan.alerts?.contains { $0.times != nil } ?? false
             let since = isCounted ? 0 : oldest.milliseconds - span.count
             let answered = try await self.store.answeredAlerts(of: plan.runbook, since: since)
@@ -98,7 +101,8 @@ extension Engine {
         return counted
     }
 
-    /// What the alerts were about that runs answer, by the run: the alert itself, and what these plans make of it.
+    /// Returns the alert of each alert-triggered run: its subject, its start time, and the run subject that these plans
+    /// derive from it.
     func answeredAlerts(of plans: [Plan]) async throws -> [String: (subject: String, began: String, concern: String?)] {
         let inventory = self.configuration.inventory
         let nodes = plans.map { NodeParameters(of: $0, in: inventory) }
@@ -116,9 +120,10 @@ extension Engine {
         try await self.store.answerAlerts(alerts, text)
     }
 
-    /// Answers what these alerts end; should word of their beginning come after this, the runbooks that it asks for know it already.
+    /// Answers the waiting alerts that these resolve, and makes a firing notification that arrives later count as a
+    /// duplicate.
     ///
-    /// - Returns: those that are news: a webhook that is delivered again says nothing of what began since.
+    /// - Returns: The new resolutions. A redelivered webhook does not resolve incidents that began since.
     package func resolve(_ alerts: [Alert], for runbooks: (Alert) -> [String]) async throws -> [Alert] {
         guard !alerts.isEmpty else {
             return []
@@ -138,7 +143,7 @@ extension Engine {
         return zip(alerts, areNew).filter(\.1).map(\.0)
     }
 
-    /// Takes one step in forgetting old runs, as the configuration says; says which are gone, and whether there is more to do.
+    /// Performs one pruning step under the configured retention policy.
     package func forgetSomeRuns() async throws -> PruneResult {
         let retention = self.configuration.watch.retention
         guard retention.isAnything else {
@@ -154,14 +159,14 @@ extension Engine {
         )
     }
 
-    /// Forgets what was answered long ago.
+    /// Prunes the answered alerts that are older than `age`.
     package func forgetAlerts(olderThan age: Milliseconds) async throws {
         try await self.store.forgetAlerts(before: self.clock.now.milliseconds - age.count)
     }
 }
 
 extension AcceptedAlert {
-    /// Nothing if it cannot be read.
+    /// Fails if the stored alert cannot be decoded.
     fileprivate init?(_ stored: StoredAlert) {
         guard let alert = Alert(stored: stored.row) else {
             return nil

@@ -16,7 +16,7 @@ struct CrashingLog: RunLog {
     private let log: any RunLog
     private let record: Int64
 
-    /// The log itself, unless the environment asks for a crash.
+    /// Returns `log` unchanged, unless the environment requests a crash.
     static func around(_ log: any RunLog) -> any RunLog {
         guard let text = getenv(Self.variable), let record = Int64(String(cString: text)) else {
             return log

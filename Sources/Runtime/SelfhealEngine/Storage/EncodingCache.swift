@@ -6,7 +6,9 @@ import RunStorage
 import RunVocabulary
 import Synchronization
 
-/// What one run after the other has in common, turned into text once: for a thousand nodes that takes longer than all else about beginning a run.
+/// Caches the encodings that runs share.
+///
+/// Encoding a thousand nodes would otherwise dominate the start of a run.
 final class EncodingCache: Sendable {
     private struct State {
         var inventory: (value: Inventory, text: SharedText)?
@@ -20,13 +22,15 @@ final class EncodingCache: Sendable {
         let bytes: [UInt8]
     }
 
-    /// How many runbooks are remembered; few begin by themselves.
+    /// The maximum number of cached runbooks.
+    ///
+    /// Few runbooks are triggered.
     private static let limit = 100
 
     private let state = Mutex(State())
 
     func text(of inventory: Inventory) throws -> SharedText {
-        // Outside the lock; what is still the same memory is equal at once.
+        // Compare outside the lock. Values that share storage compare equal immediately.
         if let known = self.state.withLock({ $0.inventory }), known.value == inventory {
             return known.text
         }

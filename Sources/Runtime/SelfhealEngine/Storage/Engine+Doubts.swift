@@ -9,7 +9,9 @@ import RunStorage
 package import RunVocabulary
 
 extension Engine {
-    /// The runs of a runbook that left something in doubt, oldest first: what they did may still be going on.
+    /// Returns a runbook's runs that left something in doubt, oldest first.
+    ///
+    /// Their commands may still be running.
     package func leftInDoubt(by runbook: String) async throws -> [LeftInDoubt] {
         var left: [LeftInDoubt] = []
         for summary in try await self.store.runs(.inState(RunState.endedInDoubt.rawValue))
@@ -21,13 +23,15 @@ extension Engine {
         return left
     }
 
-    /// Whether a run has ended with something in doubt that nobody has settled; what cannot be read is found when the next one is to begin.
+    /// Whether a run ended with unresolved doubts.
+    ///
+    /// A read error surfaces when the next run starts.
     package func hasLeftDoubt(_ run: RunID) async -> Bool {
         let runs = try? await self.store.runs(.inState(RunState.endedInDoubt.rawValue))
         return runs?.contains { $0.id == run.text } ?? false
     }
 
-    /// What a run left in doubt, if it has ended and did.
+    /// Returns the doubts that an ended run left, if any.
     package func doubts(leftBy run: RunID) async throws -> LeftInDoubt? {
         let machine = try await StoredRun(id: run, store: self.store).machine()
         let doubts = machine.leftInDoubt
@@ -35,7 +39,7 @@ extension Engine {
         return doubts.isEmpty ? nil : LeftInDoubt(run: run, runbook: runbook, doubts: doubts)
     }
 
-    /// When a run began, if it has.
+    /// Returns the time at which a run started, if it has.
     package func start(of run: RunID) async throws -> Instant? {
         try await self.store.records(of: run.text, from: 1, limit: 1).first.map { Instant(milliseconds: $0.at) }
     }

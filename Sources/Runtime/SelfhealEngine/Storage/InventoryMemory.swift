@@ -8,13 +8,13 @@ import RunVocabulary
 import SelfhealConfiguration
 import SystemIO
 
-/// Remembers which nodes the configuration had, because one that has lost many of them is more often a mistake than a decision.
+/// Remembers the configured nodes, because losing many of them is more often a mistake than a decision.
 ///
-/// Of a list that was cut in half by accident every share, majority and quorum is another one, and what starts by itself would act on that.
+/// An accidentally truncated list changes every percentage, majority and quorum, and triggered runs would act on that.
 extension Engine {
-    /// Freezes everything when many nodes are gone since the last time; a person who lifts that has looked.
+    /// Freezes everything if many nodes have disappeared since the last check, until an operator lifts the freeze.
     ///
-    /// - Returns: the freeze, if this is a reason for it; one that was there has both reasons then.
+    /// - Returns: The new freeze, if any. An existing freeze gets both reasons.
     package func compareNodes() async throws -> Freeze? {
         let now = self.configuration.inventory.nodes.map(\.name.text)
         let before = try await self.store.value(for: StateKeys.watchedNodes) ?? []
@@ -26,7 +26,7 @@ extension Engine {
             let old = try await self.freeze()
             let reason = old.map { "\($0.because); also, \(loss.text)" } ?? loss.text
             let new = Freeze(by: old?.by ?? Self.watchName, because: reason, since: old?.since ?? self.clock.now)
-            // First, so that an end in between loses nothing but the reason.
+            // Persist the freeze first, so that a crash in between loses only the reason.
             try await self.freezes.keep(new)
             freeze = new
         }

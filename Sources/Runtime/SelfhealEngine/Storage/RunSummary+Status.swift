@@ -7,7 +7,9 @@ package import RunVocabulary
 import SystemIO
 
 extension RunSummary {
-    /// Its outcome, or what it is about; a run that rests in a store without an engine is not said to be running.
+    /// Returns its outcome or current state.
+    ///
+    /// A run in a store without an engine is not shown as running.
     package func standing(isDriven: Bool) -> String {
         switch RunState(rawValue: self.state) {
         case .endedInDoubt: "\(self.outcome ?? "ended"), in doubt"
@@ -21,7 +23,7 @@ extension RunSummary {
         guard self.outcome == nil, self.state != RunState.stopped.rawValue else {
             return Milliseconds(self.updatedAt - self.createdAt).rounded
         }
-        // Nobody counts while nobody drives it.
+        // An interrupted run has no current duration.
         guard isDriven else {
             return "-"
         }

@@ -7,9 +7,9 @@ package import RunPorts
 package import RunStorage
 package import RunVocabulary
 
-/// Keeps events in the store.
+/// Journals events in the store.
 package struct StoreLog: RunLog {
-    /// A run that is written down with its first events.
+    /// A run that is persisted together with its first events.
     package struct NewRun: Sendable {
         let row: RunRow
         let alert: Int64?
@@ -37,10 +37,12 @@ package struct StoreLog: RunLog {
         self.founding = founding
     }
 
-    /// Writes the events in as few calls as the journal's limits allow; they become durable in their order, and the update with the last.
+    /// Writes the events in as few calls as the journal's limits allow.
     ///
-    /// A step with a thousand targets begins a thousand effects by one event. None of them is sent before all of it is durable, so a crash
-    /// between two calls leaves effects that have begun or are still to begin, and no others.
+    /// They become durable in order, and the update with the last.
+    ///
+    /// One event can begin a thousand effects. None is sent before all records are durable, so a crash between two
+    /// calls leaves only effects that have begun or have yet to begin.
     package func append(
         _ events: [RunEvent],
         to run: RunID,
@@ -125,7 +127,7 @@ extension Store {
         }
     }
 
-    /// What the run was started with.
+    /// Returns the binding that a run was started with.
     package func binding(of run: RunID) async throws -> RunBinding {
         let row = try await self.run(run.text)
         do {

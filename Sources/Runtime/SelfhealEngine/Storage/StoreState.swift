@@ -8,7 +8,9 @@ import RunVocabulary
 import SQLiteStorage
 package import SelfhealConfiguration
 
-/// Who has the store, and whether somebody holds everything back: what more than one command has to mention.
+/// Reports which process owns the store and whether a freeze is active.
+///
+/// Several commands print this.
 package struct StoreState {
     let configuration: SelfhealConfiguration
 
@@ -16,12 +18,14 @@ package struct StoreState {
         self.configuration = configuration
     }
 
-    /// The process that drives what is driven, if one does.
+    /// The process ID of the engine that owns the store, if any.
     package var engine: Int32? {
         StoreStatus.engine(ofStoreIn: self.configuration.storeFolder)
     }
 
-    /// Who holds everything back, since when and why; nothing where nobody does, or where there is no store yet.
+    /// Describes the active freeze: its author, start time and reason.
+    ///
+    /// Returns `nil` if there is no freeze or no store yet.
     package func freeze() async -> String? {
         await self.currentFreeze()?.standing
     }
@@ -46,7 +50,7 @@ package struct StoreState {
 }
 
 extension Freeze {
-    /// `frozen by ada since 2026-11-21 03:42:10 UTC: change 1234`.
+    /// A description such as `frozen by ada since 2026-11-21 03:42:10 UTC: change 1234`.
     fileprivate var standing: String {
         "frozen by \(self.by) since \(CalendarText.utc(self.since)): \(self.because)"
     }

@@ -6,11 +6,11 @@ package import RunStorage
 package import RunVocabulary
 import SQLiteStorage
 
-/// Keeps them beside the runs.
+/// Stores the incarnations next to the runs.
 package struct StoredIncarnations: IncarnationMemory {
     private let store: any Store
     private let run: RunID
-    /// What was written down with the run itself.
+    /// The incarnation that was persisted together with the run.
     private let first: FirstPin?
 
     package init(store: any Store, run: RunID, first: FirstPin? = nil) {
@@ -30,20 +30,23 @@ package struct StoredIncarnations: IncarnationMemory {
         self.first.map { $0.place == place && ContinuousClock.now - $0.moment < Self.freshness } ?? false
     }
 
-    /// How long what was found need not be looked for again; a run may wait for hours before its first command.
+    /// How long a fresh reading stays valid.
+    ///
+    /// A run may wait for hours before its first command.
     private static let freshness = Duration.seconds(1)
 
     package func remember(_ incarnation: String, at place: String) async throws {
         try await self.store.set(StateKeys.incarnation(of: self.run, at: place), to: incarnation)
     }
 
-    /// The receipts of the engine's own machine, as they are before a run begins: what a new run remembers of them costs no flush of its own.
+    /// The local receipt store's incarnation before a run starts, so that a new run can persist it without an extra
+    /// flush.
     package struct FirstPin: Hashable, Sendable {
         let place: String
         let text: String
         let moment = ContinuousClock.now
 
-        /// Nothing where nothing was ever started, or not by an engine of this term.
+        /// Fails if no engine of this term has prepared the local receipt store.
         package init?(receiptsIn folder: String, term: Term, of supervisor: LocalSupervisor) {
             guard let pin = supervisor.pin(ofReceiptsIn: folder, term: term) else {
                 return nil
@@ -57,9 +60,9 @@ package struct StoredIncarnations: IncarnationMemory {
         }
     }
 
-    /// The store's own name among all that may ever speak to a host; made once, and copied with the store.
+    /// Returns the store's unique name on hosts, which is created once and copied with the store.
     ///
-    /// A store that was brought back from a backup keeps it, and so is fenced off by what its later self has sent.
+    /// A store that is restored from a backup keeps the name, so the terms of its later self fence it off.
     package static func family(of store: any Store) async throws -> String {
         if let known = try await store.value(for: StateKeys.receiptFamily) {
             return known
@@ -69,7 +72,7 @@ package struct StoredIncarnations: IncarnationMemory {
         return fresh
     }
 
-    /// The name that the store in a folder has for itself; nil when no engine has sent anything yet.
+    /// Returns the name of the store in a directory, or `nil` if no engine has sent anything yet.
     package static func knownFamily(inStoreAt folder: String) async -> String? {
         guard let store = try? SQLiteStore.open(folder: folder, mode: .readOnly) else {
             return nil

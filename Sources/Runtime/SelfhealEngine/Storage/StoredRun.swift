@@ -8,7 +8,7 @@ import RunStorage
 package import RunVocabulary
 import SystemIO
 
-/// A run that no engine drives: its machine is its journal, replayed.
+/// A run that no engine is driving, whose machine is rebuilt from its journal.
 package struct StoredRun: ReachableRun {
     package let id: RunID
     private let store: any Store
@@ -38,13 +38,15 @@ package struct StoredRun: ReachableRun {
         return (machine, events.count)
     }
 
-    /// Writes the event behind the others; the effects that follow from it are brought back when an engine resumes the run.
+    /// Appends the event to the journal.
+    ///
+    /// Its effects start when an engine resumes the run.
     package func submit(_ event: @escaping @Sendable (Instant) -> RunEvent) async throws -> Bool {
         let (machine, count) = try await self.replayed()
         let event = event(SystemWallClock().now)
         var endedAt: Instant?
         if machine.outcome != nil {
-            // What is in doubt is settled after the end, too: a fact for the record, from which nothing follows.
+            // A doubt can be resolved after the run has ended. This is only recorded and has no effects.
             guard case .settled = event, !machine.leftInDoubt.isEmpty else {
                 return false
             }

@@ -5,7 +5,7 @@ import HostCommands
 package import RunStorage
 package import RunVocabulary
 
-/// What the store knows of runs, for those who sweep.
+/// The store's data about runs, for sweeping receipts.
 package struct StoredSweeps: SweepRecords {
     private let store: any Store
 
@@ -21,7 +21,9 @@ package struct StoredSweeps: SweepRecords {
         try await self.store.set(StateKeys.lastSweep(at: place), to: moment.milliseconds)
     }
 
-    /// A run that this store does not have has not ended for it: another copy of the store may be driving it.
+    /// Returns the ended runs.
+    ///
+    /// An unknown run does not count, because a copy of the store may be driving it.
     package func ended(_ runs: [RunID], before moment: Instant) async throws -> [RunID] {
         var ended: [RunID] = []
         for run in runs {

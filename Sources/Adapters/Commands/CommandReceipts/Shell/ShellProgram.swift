@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Puts together one program for one verb.
+/// Assembles the shell program for one verb.
 ///
-/// The whole of it stands between two braces. A shell runs nothing of a group whose closing brace has not arrived, so
-/// input cut short by a lost connection starts nothing.
+/// The whole program is one brace group. A shell runs nothing of a group until its closing brace arrives, so input
+/// truncated by a lost connection starts nothing.
 ///
-/// What is the same for every command is made once: one program has some 14 kB, and a fleet gets a thousand of them at once.
+/// The constant parts are built once, because a program has about 14 kB and a large fleet receives a thousand at once.
 struct ShellProgram {
-    /// `$(…)` reads by the block; a shell that reads its program from a pipe itself does so byte by byte.
+    /// `$(…)` reads in blocks, whereas a shell reads its program from a pipe one byte at a time.
     private static let launcher = #"sh -c 'eval "$(cat)"' selfheal"#
-    /// What a program has besides its command's words, variables and input, and room for a few of those.
+    /// The initial capacity: the fixed part of a program, plus room for a typical command's words, variables and input.
     private static let usualSize = 24_576
     private static let beginning = Array("{\nexec 2>/dev/null\n".utf8)
 
@@ -36,7 +36,9 @@ struct ShellProgram {
         self.set(name, String(value))
     }
 
-    /// With `forgetting`, what the command printed is removed from the host once it has been sent.
+    /// Configures the output.
+    ///
+    /// With `forgetting`, the command's output is removed from the host once it has been sent.
     mutating func setOutput(
         limit: Int,
         forgetting: Bool,
@@ -52,7 +54,7 @@ struct ShellProgram {
         self.bytes += text.bytes
     }
 
-    /// Defines what of the program depends on the command: its words, its environment and its input.
+    /// Defines the command-specific parts of the program: its words, environment and input.
     mutating func define(_ command: ReceiptCommand) {
         self.defineCommand(command.words, redirecting: " </dev/null >/dev/null")
         self.defineEnvironment(command.environment, run: Self.run, alsoExporting: Self.supervisorExport)
@@ -114,7 +116,7 @@ struct ShellProgram {
     private static let run = Launcher([.processes, .taking, .run])
     private static let plainRun = Launcher([.processes, .plainRun])
 
-    /// The program that becomes the command.
+    /// The program that replaces itself with the command.
     private struct Launcher {
         let beginning: [UInt8]
         /// The whole program for a command without variables, quoted.
@@ -136,7 +138,7 @@ struct ShellProgram {
         self.bytes += "\n}\n".utf8
     }
 
-    /// Written in pieces: where `printf` is a program, one piece is one argument.
+    /// Prints the input in chunks, because an external `printf` receives each chunk as one argument.
     private mutating func appendPrinting(_ input: [UInt8], redirecting redirection: String) {
         var rest = input[...]
         while !rest.isEmpty {

@@ -10,10 +10,10 @@ extension ShellText {
         """#
     )
 
-    /// Answers what became of an effect.
+    /// Reports the state of an effect.
     ///
-    /// With `h_sealing`, an effect that was never claimed gets a folder that says so: a start that is still on its way
-    /// finds the door closed, and "never" stays true.
+    /// With `h_sealing`, an effect that was never claimed gets a directory that marks it as sealed. A start that is
+    /// still in flight is then refused, so a "never" answer stays true.
     static let ask = ShellText(
         #"""
         h_ask() {

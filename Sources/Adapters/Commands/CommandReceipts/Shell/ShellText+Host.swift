@@ -1,18 +1,18 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// The parts of the wrapper every verb needs: framing, the host's clock, its processes, the store and its terms.
+// The parts of the wrapper that every verb needs: framing, the host's clock and processes, the store and its terms.
 //
-// All names begin with `h_`: a variable that the login environment happens to export would otherwise reach the command
-// changed. Nothing here uses more than POSIX sh, /proc and the handful of small programs every Linux has.
+// All names begin with `h_`, so that they do not overwrite variables that the login environment exports to the command.
+// The code needs only POSIX sh, /proc and a few standard Linux utilities.
 
 extension ShellText {
-    /// Frames: a line feed, the caller's nonce, a word, a line feed.
+    /// Writes frames, which consist of a line feed, the caller's nonce, a word and a line feed.
     ///
-    /// The command cannot know the nonce, so nothing it prints can be taken for a frame.
+    /// The command cannot know the nonce, so its output cannot be mistaken for a frame.
     ///
-    /// The first one brings the greeting with it, in one piece: each piece is a packet that wakes everybody on its way. What touches anything
-    /// before there is something to say greets first.
+    /// The greeting is written together with the first frame, because each write is a separate packet. Code that
+    /// changes anything before its first frame sends the greeting first.
     static let framing = ShellText(
         #"""
         h_greeted=
@@ -67,7 +67,7 @@ extension ShellText {
         """#
     )
 
-    /// Refuses hosts and login shells on which the promises could not be kept.
+    /// Refuses hosts and login shells that cannot provide the guarantees.
     static let host = ShellText(
         #"""
         h_host() {
@@ -99,10 +99,11 @@ extension ShellText {
         """#
     )
 
-    /// Opens the store and holds the fence.
+    /// Opens the store and enforces the fencing term.
     ///
-    /// A term is a file whose *name* is the number, and the current one is the highest: raising it needs no lock and
-    /// cannot lower it. The term before is kept, so that a reader whose listing misses the newest still sees that one.
+    /// Each term is a file named after its number, and the highest one is current, so raising the term needs no lock
+    /// and cannot lower it. The previous term is kept, so that a reader whose listing misses the newest file still sees
+    /// that one.
     static let store = ShellText(
         #"""
         # Says $h_lack when the store is not the one the caller knows.

@@ -1,25 +1,27 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-// What one receipt says, and how its output is sent.
+// Reads the state of one receipt and sends its output. A receipt is a directory with these files:
 //
-//     claim       v1 claimed TERM BOOT UPTIME PID BIRTH .        who claimed it
-//     pid         v1 SUPERVISOR BIRTH LEADER BIRTH WATCHER .     written right before the command starts;
-//                 v1 sealed WHY BOOT UPTIME 0 .                  or by somebody who wants that it does not
-//     own.N       the same line, before process N tried to give it that name; own.0 where the file was there before its process
-//     out, err    what the command printed; `.head` and `.tail` appear beside them once they have been cut
+//     claim       v1 claimed TERM BOOT UPTIME PID BIRTH .        the process that claimed it
+//     pid         v1 SUPERVISOR BIRTH LEADER BIRTH WATCHER .     written just before the command starts,
+//                 v1 sealed WHY BOOT UPTIME 0 .                  or by a process that prevents the start
+//     own.N       the same line, before process N tried to name it `pid`; own.0 if the file was preallocated
+//     out, err    the command's output; `.head` and `.tail` are added once it has been truncated
 //     room        empty; it was filled once to check for free space
-//     stop        v1 timeout|stopped UPTIME GRACE .              the end was asked for
+//     stop        v1 timeout|stopped UPTIME GRACE .              a stop was requested
 //     stuck       the session survived KILL
-//     .swept/RUN  beside the receipts: some of that run are gone, because it has ended
-//     status      v1 CODE exited|timeout|stopped UPTIME .        arrives by rename
+//     .swept/RUN  next to the receipts: the run has ended, and some of its receipts were removed
+//     status      v1 CODE exited|timeout|stopped UPTIME .        created by rename
 //
-// The folder decides who may start the command, and `pid` decides whether it starts: whoever wants it not to can take that
-// name first, and then "never" is not an observation but a decision. The full stop tells a whole line from a torn one:
-// between creating a file and writing to it a busy disk can keep a process for long, and connections are cut just then.
+// The directory decides which process may start the command, and `pid` decides whether it starts. A process can prevent
+// the start by taking that name first, which makes "never" a guarantee instead of an observation.
+//
+// The final full stop distinguishes a complete line from a torn one. A busy disk can stall a process between creating a
+// file and writing to it, and the connection may be cut in that interval.
 
 extension ShellText {
-    /// Creates a line of the receipt, or fails because it is there.
+    /// Creates a receipt file with one line, or fails if it exists.
     static let taking = ShellText(
         #"""
         h_take() {

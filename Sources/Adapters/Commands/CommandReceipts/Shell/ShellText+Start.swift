@@ -4,10 +4,9 @@
 extension ShellText {
     /// Claims the effect and starts the command.
     ///
-    /// The order is the whole point. The term is written before the claim and read again after it: of two engines that
-    /// race, either the older sees the newer term, or the newer sees the older's claim. The claim is on the disk before the
-    /// command starts, so that a host which loses its power cannot forget it. Time and term are looked at last, because the
-    /// disk may have taken long.
+    /// The order matters. The term is written before the claim and read again after it, so if two engines race, either
+    /// the older sees the newer term or the newer sees the older's claim. The claim is flushed before the command
+    /// starts, so it survives a power loss. The deadline and the term are checked last, because the flush may be slow.
     static let start = ShellText(
         #"""
         h_start() {
@@ -143,9 +142,11 @@ extension ShellText {
         """#
     )
 
-    /// Outlives the connection: runs the command in a session of its own, keeps time, and records the end.
+    /// Supervises the command independently of the connection: runs it in its own session, enforces its timeout and
+    /// records its end.
     ///
-    /// Arguments: the receipt's folder, bytes kept per stream, the end on the host's clock, the grace, then the command.
+    /// The arguments are the receipt directory, the bytes kept per stream, the deadline on the host's clock, the grace
+    /// period and the command.
     static let supervise = ShellText(
         #"""
         unset SELFHEAL_SUPERVISE
@@ -179,7 +180,7 @@ extension ShellText {
         """#
     )
 
-    /// Keeps time beside the supervisor and cuts output that grows too large, once a second.
+    /// Runs beside the supervisor, and once a second checks the deadline and truncates oversized output.
     static let watch = ShellText(
         #"""
         h_watch() {
@@ -270,10 +271,10 @@ extension ShellText {
         """#
     )
 
-    /// Becomes the command, after writing down which process that is.
+    /// Records its process id and then executes the command in place.
     ///
-    /// Arguments: the receipt's folder, the watcher, then the command. The environment's values come in as
-    /// `SELFHEAL_1`, `SELFHEAL_2` … and take their own names only here, where they cannot disturb the wrapper.
+    /// The arguments are the receipt directory, the watcher and the command. Environment values arrive as `SELFHEAL_1`,
+    /// `SELFHEAL_2` and so on. They get their real names only here, where they cannot affect the wrapper.
     static let run = ShellText(
         #"""
         unset SELFHEAL_RUN

@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension ShellText {
-    /// Ends every process of a session: TERM, a grace, KILL, and a look that they are gone.
+    /// Kills every process of a session with TERM and then KILL, and checks that they are gone.
     ///
-    /// The session rather than the process group, because a shell with job control gives its children groups of their own.
-    /// A daemon that made a session for itself is not found, and is meant not to be: it belongs to the host.
+    /// It uses the session and not the process group, because a shell with job control puts its children in separate
+    /// groups. A daemon that created its own session is deliberately left running.
     static let ending = ShellText(
         #"""
         # Sets h_left to the live members of session $1, whose leader was born at tick $2.
@@ -49,7 +49,7 @@ extension ShellText {
         """#
     )
 
-    /// Asks the watcher to end the command, and does it itself where there is none.
+    /// Asks the watcher to stop the command, or stops it directly if there is no watcher.
     static let stop = ShellText(
         #"""
         h_stop() {

@@ -2,10 +2,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension ShellText {
-    /// Removes receipts that nobody will ask for.
+    /// Removes receipts that will not be queried again.
     ///
-    /// A receipt that is gone reads as "it never ran". Hence the order: the names of the runs are on the disk, under `.swept`, before the first
-    /// receipt goes, and every verb looks for them where it finds no receipt.
+    /// A missing receipt would mean that the command never ran. The run names are therefore flushed to `.swept` before
+    /// any receipt is removed, and every verb checks them when it finds no receipt.
     static let sweep = ShellText(
         #"""
         # Whether nothing of receipt h_e is running, and it is old enough. Where the host cannot tell the age, the engine vouches for it.

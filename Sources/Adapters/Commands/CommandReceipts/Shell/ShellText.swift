@@ -1,9 +1,9 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A piece of the sh program that runs on a host.
+/// A fragment of the sh program that runs on a host.
 ///
-/// Comments and indentation are for the reader of this module; they do not travel.
+/// Comments and indentation are stripped before it is sent.
 struct ShellText: Hashable, Sendable {
     let bytes: [UInt8]
 
@@ -17,16 +17,16 @@ struct ShellText: Hashable, Sendable {
         self.bytes = Array(text.utf8)
     }
 
-    /// Several pieces in one.
+    /// Concatenates fragments.
     init(_ parts: [ShellText]) {
         self.bytes = parts.flatMap(\.bytes)
     }
 }
 
-/// Quotes bytes so that every POSIX shell reads them as one word, unchanged.
+/// Quotes bytes so that every POSIX shell reads them as one unchanged word.
 ///
-/// Inside single quotes nothing is special but the single quote itself: neither a line feed, nor a backslash, nor a byte
-/// that is half a character. Only NUL cannot be part of a word, and whoever makes a ``ShellWord`` has refused it.
+/// Inside single quotes only the single quote is special; line feeds, backslashes and invalid UTF-8 are not. NUL cannot
+/// be part of a word, and is rejected when a ``ShellWord`` is created.
 enum ShellQuoting {
     private static let quote = UInt8(ascii: "'")
 

@@ -4,18 +4,18 @@
 import Glibc
 import Subprocess
 
-/// The variables of commands on the engine's own machine: the engine's, without its secrets.
+/// The environment of local commands: the engine's own, without its secrets.
 package struct LocalEnvironment: Hashable, Sendable {
-    /// What a configuration may well refer to, and programs do not work without.
+    /// The variables that are always kept, because programs need them even if the configuration refers to them.
     private static let needed: Set<String> = ["HOME", "LANG", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER"]
 
-    /// By these systemd is told how the engine is, which no command may say in its place.
+    /// The systemd notification variables, which are removed so that no command can report in the engine's name.
     private static let ofServiceManager: Set<String> = ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC"]
 
-    /// Each `NAME=value` and a NUL.
+    /// The entries, each `NAME=value` followed by a NUL.
     let entries: [[UInt8]]
 
-    /// `secrets` names variables whose values are none of a command's business.
+    /// Creates the environment without the variables named in `secrets`.
     package init(without secrets: Set<String> = []) {
         let hidden = secrets.subtracting(Self.needed).union(Self.ofServiceManager)
         var entries: [[UInt8]] = []

@@ -6,13 +6,13 @@ import CommandReceipts
 import Glibc
 import RunCore
 
-/// The folder of one effect on the engine's own machine.
+/// The receipt directory of one effect on the engine's own machine.
 struct LocalReceipt: Sendable {
     let folder: String
 
     enum Claim: Hashable {
         case claimed
-        /// Somebody was here before.
+        /// The receipt already exists.
         case isThere
         case unwritable(String)
     }
@@ -31,9 +31,9 @@ struct LocalReceipt: Sendable {
         return .unwritable(reason)
     }
 
-    /// The same with a folder that is there already, and only needs its name.
+    /// Claims the effect by renaming a spare directory.
     ///
-    /// - Returns: nothing where the spare folder is of no use: it is gone, or its disk cannot tell whether a name is taken.
+    /// - Returns: `nil` if the spare is unusable, because it is gone or its file system cannot detect an existing name.
     func claim(by term: Int64, at moment: HostMoment, input: [UInt8]?, with spare: LocalReceipt) -> Claim? {
         let line = Self.claim(by: term, at: moment)
         let reason = spare.write("claim", line, O_WRONLY) ?? input.flatMap { spare.create("in", $0) }
@@ -49,9 +49,9 @@ struct LocalReceipt: Sendable {
         Array(ReceiptLine.claim(term: term, at: moment, process: getpid(), birth: ThisMachine.ownBirth).utf8)
     }
 
-    /// Makes a folder that can become any receipt, with room for a status and every file that a command needs to begin.
+    /// Creates a spare directory, with space for a status and all the files that a command needs to start.
     ///
-    /// - Returns: whether it was made.
+    /// - Returns: Whether it was created.
     func makeSpare() -> Bool {
         guard mkdir(self.folder, 0o700) == 0 else {
             return false
@@ -65,7 +65,9 @@ struct LocalReceipt: Sendable {
         return isWhole
     }
 
-    /// Takes the name that a command needs to begin; says whether it was free.
+    /// Prevents the command from starting by creating its `pid` file first.
+    ///
+    /// Returns whether that succeeded.
     @discardableResult
     func seal(because reason: String) -> Bool {
         let own = "own.\(getpid())"
@@ -86,7 +88,7 @@ struct LocalReceipt: Sendable {
         access("\(self.folder)/status", F_OK) == 0
     }
 
-    /// - Returns: why it could not be written, if it could not.
+    /// Creates a file, and returns the reason if that fails.
     private func create(_ name: String, _ bytes: [UInt8]) -> String? {
         self.write(name, bytes, O_WRONLY | O_CREAT | O_EXCL)
     }
@@ -108,7 +110,7 @@ struct LocalReceipt: Sendable {
         return nil
     }
 
-    /// Of a claim that could not be written whole nothing must be left, or it would be asked about.
+    /// Removes an incomplete claim, which a later inquiry would otherwise find.
     func remove() {
         for name in ["claim", "status.new", "in", "own.0", "out", "err"] {
             unlink("\(self.folder)/\(name)")
@@ -118,14 +120,14 @@ struct LocalReceipt: Sendable {
 
     // MARK: Output
 
-    /// What is kept of a stream: all of it, or its beginning and its end.
+    /// Returns the kept part of a stream: all of it, or its start and end.
     func output(_ stream: String, limit: Int) -> ReceiptOutput {
         guard limit > 0 else {
             return ReceiptOutput()
         }
         let path = "\(self.folder)/\(stream)"
         if let head = Self.read("\(path).head", atMost: limit) {
-            // It grew so large that its middle was cut out.
+            // The stream grew so large that its middle was removed.
             let tail = (Self.read("\(path).tail", fromEnd: limit) ?? []) + (Self.read(path, fromEnd: limit) ?? [])
             return ReceiptOutput(head: head, tail: tail.suffix(limit), isTruncated: true)
         }
@@ -140,7 +142,7 @@ struct LocalReceipt: Sendable {
         )
     }
 
-    /// What the command printed may be secret, and nobody will ask for it again.
+    /// Removes the command's output, which may contain secrets and will not be read again.
     func wipe() {
         for name in ["out", "out.head", "out.tail", "err", "err.head", "err.tail"] {
             unlink("\(self.folder)/\(name)")
@@ -178,7 +180,7 @@ struct LocalReceipt: Sendable {
     }
 }
 
-/// How much of a command's output has been shown while it ran.
+/// Tracks how much of a running command's output has been shown.
 struct ShownOutput: Sendable {
     typealias Show = (ReceiptAnswerParser.Stream, [UInt8]) -> Void
 
@@ -195,7 +197,7 @@ struct ShownOutput: Sendable {
         ("out", .standardOutput), ("err", .standardError),
     ]
 
-    /// Shows what has come since, of each stream's beginning.
+    /// Shows the new output at the head of each stream.
     mutating func show(_ onOutput: Show) {
         for (index, (name, stream)) in Self.streams.enumerated() {
             let path = "\(self.receipt.folder)/\(name)"
@@ -209,7 +211,7 @@ struct ShownOutput: Sendable {
         }
     }
 
-    /// Shows the rest, once nothing more comes, and returns what is kept of each stream.
+    /// Shows the remaining output after the command has ended, and returns the kept part of each stream.
     mutating func finish(_ onOutput: Show) -> [ReceiptOutput] {
         let outputs = Self.streams.map { self.receipt.output($0.name, limit: self.limit) }
         for (index, (_, stream)) in Self.streams.enumerated() {

@@ -4,24 +4,26 @@
 import CommandReceipts
 import Glibc
 
-/// The receipts of the engine's own machine.
+/// The receipt store on the engine's own machine.
 struct LocalReceiptStore: Hashable, Sendable {
     let folder: String
     let term: Int64
 
-    /// Whether the store there has seen our term, and no newer one.
+    /// Whether the store's highest term is ours.
     var isOurs: Bool {
         self.highestTerm == self.term
     }
 
-    /// A term is a file whose name is the number.
+    /// The highest term.
+    ///
+    /// Each term is a file named after its number.
     var highestTerm: Int64 {
         (ThisMachine.names(in: "\(self.folder)/.terms") ?? []).compactMap { Int64($0) }.max() ?? -1
     }
 
-    /// What the store says of itself, which a shell would only read, too; nothing where there is none.
+    /// The store's incarnation, or `nil` if there is no store.
     ///
-    /// Whether it may be used at all is looked at when something is started in it.
+    /// Whether the store is usable is checked when a command starts.
     var incarnation: StoreIncarnation? {
         guard let bytes = LocalReceipt.read("\(self.folder)/.incarnation", atMost: 128),
             let end = bytes.firstIndex(of: UInt8(ascii: "\n"))
@@ -32,19 +34,20 @@ struct LocalReceiptStore: Hashable, Sendable {
     }
 }
 
-/// Starts commands on the engine's own machine with the receipts that other hosts keep, and with no process before the command's own.
+/// Starts local commands with the same receipts as remote hosts, but without a wrapper shell.
 ///
-/// The files are those of ``ReceiptWrapper/start(_:)``, written in the same order; whatever else is asked of a receipt is asked by the shell
-/// programs, here as elsewhere. A folder that was made beforehand has them all when it gets its name. One thing is left out: nothing is flushed before
-/// the command begins. The journal has *began* on disk, and while this machine runs it forgets no file. After its restart a receipt that is missing or
-/// torn proves nothing, and ``ReceiptPin`` knows of the restart.
+/// It writes the files of ``ReceiptWrapper/start(_:)`` in the same order, and the shell programs handle all other
+/// receipt operations. A spare directory already has all the files when it is renamed. Unlike on remote hosts, nothing
+/// is flushed before the command starts: the journal has *began* on disk, and files cannot be lost while this machine
+/// runs. After a reboot a missing or torn receipt proves nothing, and ``ReceiptPin`` detects the reboot.
 struct LocalReceipts: Sendable {
     let store: LocalReceiptStore
     let supervisor: LocalSupervisor
 
-    /// Claims, runs, hands output over as it comes, and answers with the end, or with what is known when patience is.
+    /// Claims and runs a command, streams its output, and reports its end or its state at the timeout.
     ///
-    /// - Returns: nothing when a shell has to look: the receipt is there already, or the store is not as it should be.
+    /// - Returns: `nil` if the shell program must handle it, because the receipt exists or the store is in an
+    ///   unexpected state.
     func run(
         _ command: ReceiptCommand,
         in incarnation: StoreIncarnation,
@@ -72,7 +75,8 @@ struct LocalReceipts: Sendable {
         case .isThere, nil: return nil
         case .unwritable(let reason): return refused(.storeUnwritable(reason))
         }
-        // The last chance to say no: of two engines that race, either the older sees the newer term, or the newer sees the older's claim.
+        // Check the term again. If two engines race, either the older sees the newer term or the newer sees the older's
+        // claim.
         guard self.store.isOurs else {
             receipt.seal(because: "term")
             return refused(.olderTerm(current: UInt64(max(self.store.highestTerm, 0))))
@@ -84,9 +88,9 @@ struct LocalReceipts: Sendable {
         return ReceiptReport(news, of: receipt, command, store, printed: outputs)
     }
 
-    /// - Returns: nothing where the store has not seen our term, or a newer one.
+    /// Claims the effect, or returns `nil` unless the store's highest term is ours.
     private func claim(_ receipt: LocalReceipt, at arrival: HostMoment, input: [UInt8]?) -> LocalReceipt.Claim? {
-        // There are spare folders only where the term was seen, which is read again behind each claim.
+        // Spare directories exist only once our term is recorded, and the term is read again after each claim.
         if let spare = self.supervisor.spares.take(in: self.store),
             let claim = receipt.claim(by: self.store.term, at: arrival, input: input, with: spare)
         {
@@ -95,7 +99,7 @@ struct LocalReceipts: Sendable {
         return self.store.isOurs ? receipt.claim(by: self.store.term, at: arrival, input: input) : nil
     }
 
-    /// Waits for the end, and shows what the command prints meanwhile.
+    /// Waits for the command to end, and shows its output meanwhile.
     private func carryOut(
         _ order: LocalSupervisor.Order,
         _ receipt: LocalReceipt,
@@ -105,7 +109,7 @@ struct LocalReceipts: Sendable {
         let number = self.supervisor.nextNumber()
         let keep = order.command.outputLimit
         let longest = order.command.answersWithin + patience.slack
-        // Begun once the order is on its way: most commands end before there is anything to read.
+        // Start reading only after the order is sent, because most commands end before there is any output.
         let read = { @Sendable in
             var shown = ShownOutput(receipt: receipt, limit: keep)
             var looks = 0
@@ -121,7 +125,7 @@ struct LocalReceipts: Sendable {
                 } else if waited > longest {
                     self.supervisor.giveUp(number)
                 } else if looks > 20, receipt.hasEnded {
-                    // An engine that was stopped for long may have missed the news.
+                    // An engine that was suspended for long may have missed the supervisor's message.
                     try? await Task.sleep(for: .seconds(1))
                     self.supervisor.giveUp(number)
                 }
@@ -137,7 +141,7 @@ struct LocalReceipts: Sendable {
 }
 
 extension ReceiptReport {
-    /// What the supervisor's news mean.
+    /// Creates a report from the supervisor's message.
     fileprivate init(
         _ news: LocalSupervisor.News,
         of receipt: LocalReceipt,
@@ -157,7 +161,7 @@ extension ReceiptReport {
             receipt.seal(because: "launch")
             answer = .refused(.noWorkingDirectory("\(command.workingDirectory ?? ""): \(reason)"))
         case .lost:
-            // Whoever takes the name first decides: closed now, it cannot begin any more.
+            // Sealing decides the race: if it succeeds, the command can no longer start.
             answer =
                 receipt.seal(because: "launch")
                 ? .refused(

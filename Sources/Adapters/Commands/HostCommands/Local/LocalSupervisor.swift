@@ -7,14 +7,15 @@ import Dispatch
 import Glibc
 import Synchronization
 
-/// The engine's end of the process that starts commands on this machine and writes down how they ended, also when the engine has not.
+/// The engine's client for the supervisor process, which starts local commands and records their ends even if the
+/// engine has exited.
 ///
-/// The process begins with the first command, and with the first after it was killed.
+/// The process starts with the first command, and again after it was killed.
 package final class LocalSupervisor: Sendable {
     struct Order: Sendable {
         var receipt: String
         var command: ReceiptCommand
-        /// When its time is up, in hundredths of a second since boot.
+        /// The deadline, in hundredths of a second since boot.
         var end: Int64
     }
 
@@ -22,19 +23,23 @@ package final class LocalSupervisor: Sendable {
         case ended(ReceiptEnding)
         /// It outlived KILL.
         case stuck
-        /// Somebody had closed the receipt before it began.
+        /// The receipt was sealed before the command started.
         case sealed
         /// Nothing was started.
         case notStarted(reason: String)
         /// Nothing was started: its working directory cannot be entered.
         case noDirectory(reason: String)
-        /// The supervisor is gone, or does not tell; the receipt knows.
+        /// The supervisor has exited or does not respond.
+        ///
+        /// The receipt has the outcome.
         case lost
-        /// We were cancelled; the command goes on.
+        /// The caller was cancelled, and the command continues.
         case left
     }
 
-    /// The socket to a supervisor, closed once nobody holds it: its number must not come to mean another file while somebody writes.
+    /// The socket to a supervisor.
+    ///
+    /// It is closed with its last reference, so that its descriptor is not reused during a write.
     private final class Line: Sendable {
         let socket: Int32
 
@@ -47,7 +52,7 @@ package final class LocalSupervisor: Sendable {
         }
     }
 
-    /// A supervisor that runs, and what reads its news.
+    /// A running supervisor and the source that reads its messages.
     private struct Link {
         let line: Line
         let source: any DispatchSourceRead
@@ -55,11 +60,11 @@ package final class LocalSupervisor: Sendable {
 
     private struct Waiter {
         let continuation: CheckedContinuation<News, Never>
-        /// Where its order went, once it has.
+        /// The socket on which its order was sent.
         var line: Line?
     }
 
-    /// Held by the source as well, which may outlive us.
+    /// The waiters, shared with the dispatch source, which may outlive this object.
     private final class SharedState: Sendable {
         let waiting: Mutex<[UInt32: Waiter]> = Mutex([:])
 
@@ -76,19 +81,21 @@ package final class LocalSupervisor: Sendable {
     }
 
     private let desk = SharedState()
-    /// One order is written at a time; it is short, and the supervisor does nothing but read.
+    /// The lock serializes orders, which are short and which the supervisor reads promptly.
     private let link: Mutex<Link?> = Mutex(nil)
     private let last = Atomic<UInt32>(0)
 
     private let variables: Mutex<LocalEnvironment>
-    /// For the receipts of what it starts.
+    /// The spare receipt directories for its commands.
     let spares = SpareReceipts()
 
     package init(environment: LocalEnvironment = LocalEnvironment()) {
         self.variables = Mutex(environment)
     }
 
-    /// The variables of commands on this machine; those that run keep theirs.
+    /// The environment for local commands.
+    ///
+    /// Running commands keep theirs.
     package var environment: LocalEnvironment {
         get { self.variables.withLock { $0 } }
         set {
@@ -106,17 +113,17 @@ package final class LocalSupervisor: Sendable {
         self.link.withLock { $0 }?.source.cancel()
     }
 
-    /// Starts the process, for whoever does not want the first command to wait for it.
+    /// Starts the process in advance, so that the first command does not wait for it.
     package func prepare() {
         _ = self.link.withLock { try? self.connect(&$0) }
     }
 
-    /// Takes away what was got ready for commands that will not come any more.
+    /// Removes the spare directories at shutdown.
     package func tidyUp() {
         self.spares.end()
     }
 
-    /// Makes up for the spare receipts that were used, a moment after the last command: the next ones may be about to begin.
+    /// Replaces the used spare receipts shortly after the last command, because more commands may be about to start.
     func makeSpares() {
         guard self.desk.waiting.withLock({ $0.isEmpty }), self.spares.mayFill() else {
             return
@@ -127,13 +134,15 @@ package final class LocalSupervisor: Sendable {
         }
     }
 
-    /// Has a command started, and waits for its end; `sent` is called once the order was given, if it could be.
+    /// Starts a command and waits for its end.
+    ///
+    /// `sent` is called once the order has been sent.
     func run(_ order: Order, _ number: UInt32, sent: () -> Void = {}) async -> News {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 self.desk.waiting.withLock { $0[number] = Waiter(continuation: continuation) }
                 if Task.isCancelled {
-                    // Nobody has heard of it, and nobody will.
+                    // The supervisor has not received the order and never will.
                     self.desk.resume(number, .notStarted(reason: "it was stopped before it was started"))
                 } else if let reason = self.send(Self.bytes(of: order, number), number) {
                     self.desk.resume(number, .notStarted(reason: reason))
@@ -150,9 +159,10 @@ package final class LocalSupervisor: Sendable {
         self.last.wrappingAdd(1, ordering: .relaxed).newValue
     }
 
-    /// Waits no longer for news: the receipt has them already, or they are long overdue.
+    /// Stops waiting for a result, because the receipt already has it or it is long overdue.
     ///
-    /// With `isStuck` the supervisor hangs, and whatever comes next has a new one. The old one goes on once it can, and still tells how its commands end.
+    /// `isStuck` means that the supervisor hangs, so later commands get a new one. The old one still records its
+    /// commands' ends if it recovers.
     func giveUp(_ number: UInt32, isStuck: Bool = false) {
         if isStuck, let line = self.desk.waiting.withLock({ $0[number]?.line }) {
             self.link.withLock { link in
@@ -164,7 +174,7 @@ package final class LocalSupervisor: Sendable {
         self.desk.resume(number, .lost)
     }
 
-    /// Sends nothing more to a supervisor, which ends after its last command.
+    /// Closes the connection to a supervisor, which exits after its last command.
     private static func leave(_ link: inout Link?) {
         if let socket = link?.line.socket {
             shutdown(socket, Int32(SHUT_WR))
@@ -172,20 +182,20 @@ package final class LocalSupervisor: Sendable {
         link = nil
     }
 
-    // MARK: Speaking
+    // MARK: Messages
 
-    /// - Returns: why the supervisor has not got the order, if it has not.
+    /// Sends an order, and returns the reason if the supervisor did not receive it.
     private func send(_ bytes: [UInt8], _ number: UInt32) -> String? {
         self.link.withLock { link -> String? in
             var reason = ""
-            // What had been killed is noticed by the first who speaks to it. An order that arrives in part is none.
+            // A killed supervisor is detected by the first write, so retry once. A partial order is ignored.
             for _ in 0..<2 {
                 do throws(Failure) {
                     let current = try self.connect(&link)
                     guard let failure = Self.write(bytes, to: current.line.socket) else {
                         self.desk.waiting.withLock { $0[number]?.line = current.line }
                         if current.source.isCancelled {
-                            // It went away after it had the order, and before anybody knew who was waiting.
+                            // The supervisor exited after receiving the order, but before its waiter was registered.
                             self.desk.lose(current.line)
                         }
                         return nil
@@ -246,13 +256,14 @@ package final class LocalSupervisor: Sendable {
         return nil
     }
 
-    /// - Returns: whether there will be more.
+    /// Reads the pending messages, and returns whether the connection is still open.
     private static func read(from socket: Int32, _ desk: SharedState) -> Bool {
         let size = MemoryLayout<supervisor_news>.stride
         var all = [supervisor_news](repeating: supervisor_news(), count: 64)
-        // All that is there, which is no more than was ordered: of a hang-up Dispatch may tell only once, also where news lies before it.
+        // Read everything, which the number of orders bounds. Dispatch may signal a hang-up only once, even if messages
+        // precede it.
         while true {
-            // The supervisor writes them whole, and so they arrive.
+            // The supervisor writes each message atomically.
             let count = all.withUnsafeMutableBytes { recv(socket, $0.baseAddress, $0.count, Int32(MSG_DONTWAIT)) }
             guard count > 0 else {
                 return count < 0 && (errno == EAGAIN || errno == EINTR)

@@ -7,7 +7,7 @@ import Subprocess
 import Synchronization
 import SystemPackage
 
-/// On the engine's own machine, by `/bin/sh -c`, in a session of its own.
+/// Runs a program on the engine's machine with `/bin/sh -c`, in its own session.
 ///
 /// ```
 ///     started ──EOF and exit──▶ exited
@@ -16,9 +16,10 @@ import SystemPackage
 ///        └── something is ────────────────────▶ broken
 /// ```
 ///
-/// Whoever left the session may hold the pipe for as long as it likes. It is not waited for: the answer comes when the time is up.
+/// A process that left the session may hold the pipe open indefinitely. The transport does not wait for it beyond the
+/// timeout.
 struct LocalTransport: ShellTransport {
-    /// From TERM to KILL, and from KILL to giving up.
+    /// The time from TERM to KILL, and from KILL to giving up.
     private static let grace = Duration.seconds(2)
 
     let environment: LocalEnvironment
@@ -58,13 +59,13 @@ struct LocalTransport: ShellTransport {
         return await withTaskCancellationHandler {
             await shell.result()
         } onCancel: {
-            // Not a child: a cancelled task could not wait for the grace.
+            // Use a detached task, because a cancelled one could not wait for the grace period.
             Task.detached { await shell.end(.cancelled, after: "a stop", grace: Self.grace) }
         }
     }
 }
 
-/// One shell of this machine, and the one answer about it.
+/// One local shell and its single result.
 private final class LocalShell: Sendable {
     private struct State {
         var session: pid_t?
@@ -137,7 +138,9 @@ private final class LocalShell: Sendable {
         }
     }
 
-    /// The shell's own end; one that was brought about is told by whoever did.
+    /// Reports the shell's own exit.
+    ///
+    /// A forced end is reported by the code that forced it.
     func settle(_ result: ShellResult) {
         self.tell(result, isEnding: false)
     }
@@ -154,7 +157,7 @@ private final class LocalShell: Sendable {
         waiting?.resume(returning: result)
     }
 
-    /// Ends everything in the session, and says whether it is gone.
+    /// Kills the whole session, and reports whether it is gone.
     func end(_ cause: ShellResult.EarlyEnd, after what: String, grace: Duration) async {
         let isFirst = self.state.withLock { state in
             guard !state.isEnding, state.result == nil else {
@@ -183,7 +186,7 @@ private final class LocalShell: Sendable {
         )
     }
 
-    /// The shell may run before we have heard of it.
+    /// Waits for the session id, because the shell may start before it is recorded.
     private func session(within grace: Duration) async -> pid_t? {
         let end = ContinuousClock.now + grace
         while ContinuousClock.now < end {
@@ -207,12 +210,12 @@ private final class LocalShell: Sendable {
     }
 }
 
-/// What `/proc` says about a session.
+/// Reads a session's processes from `/proc`.
 private enum LocalProcesses {
-    /// The processes of the session that are not mere remains.
+    /// Returns the session's processes, excluding zombies.
     static func members(of session: pid_t) -> [pid_t] {
         guard let names = ThisMachine.names(in: "/proc") else {
-            // Who cannot look must not say that nobody is there.
+            // If `/proc` is unreadable, do not claim that the session is empty.
             return [session]
         }
         return names.filter { pid_t($0) != nil }.compactMap { name in

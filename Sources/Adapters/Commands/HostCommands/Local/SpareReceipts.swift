@@ -5,28 +5,30 @@ import CommandReceipts
 import Glibc
 import Synchronization
 
-/// Folders that become receipts by getting a name.
+/// Directories that are prepared in advance and become receipts by being renamed.
 ///
-/// They are made while nobody waits for a command: to make a folder can take a disk longer than all else that starting one takes. There are only some
-/// where a store was got ready for them, and only while it has seen our term.
+/// They are created while no command is waiting, because creating a directory can take longer than the rest of starting
+/// a command. They exist only in a prepared store whose highest term is ours.
 final class SpareReceipts: Sendable {
     private struct State {
         var store: LocalReceiptStore?
         var incarnation: StoreIncarnation?
         var folders: [LocalReceipt] = []
-        /// How many there have been, which gives each its name.
+        /// The number created so far, which names each one.
         var count = 0
         var isFilling = false
     }
 
-    /// What is left over when this many commands begin at once makes its folders itself.
+    /// The number of spares.
+    ///
+    /// If more commands start at once, the rest create their own directories.
     private static let limit = 16
 
     private let state = Mutex(State())
-    /// Held while one is made.
+    /// Held while a spare is being created.
     private let making = Mutex<Void>(())
 
-    /// Makes the first ones, and takes away what an earlier engine has left.
+    /// Creates the first spares, and removes those of an earlier engine.
     func prepare(_ store: LocalReceiptStore) {
         let folder = Self.folder(of: store)
         guard store.isOurs, let incarnation = store.incarnation, Self.make(folder) else {
@@ -44,7 +46,7 @@ final class SpareReceipts: Sendable {
         self.fill()
     }
 
-    /// What the store says of itself, as long as a spare folder shows that it is the same and has seen our term; nothing where that has to be read.
+    /// Returns the cached incarnation while a spare proves that the store is unchanged, or `nil` if it must be read.
     func incarnation(of store: LocalReceiptStore) -> StoreIncarnation? {
         let (spare, incarnation) = self.state.withLock { state in
             (state.store == store ? state.folders.last : nil, state.incarnation)
@@ -56,7 +58,9 @@ final class SpareReceipts: Sendable {
         self.state.withLock { $0.store == store ? $0.folders.popLast() : nil }
     }
 
-    /// Whether some are missing, and nobody makes up for them yet; whoever is told so has to ``fill()``.
+    /// Returns whether spares are missing and no refill is running.
+    ///
+    /// If so, the caller must call ``fill()``.
     func mayFill() -> Bool {
         self.state.withLock { state in
             guard !state.isFilling, state.store != nil, state.folders.count < Self.limit else {
@@ -72,7 +76,7 @@ final class SpareReceipts: Sendable {
         self.state.withLock { $0.isFilling = false }
     }
 
-    /// Says whether one was missing, and could be made.
+    /// Creates one missing spare, and returns whether it did.
     private func add() -> Bool {
         guard let spare = self.next(), spare.makeSpare() else {
             return false
@@ -81,7 +85,7 @@ final class SpareReceipts: Sendable {
         return true
     }
 
-    /// Takes away those that are left, and makes no more.
+    /// Removes the remaining spares and stops creating new ones.
     func end() {
         let (store, folders) = self.making.withLock { _ in
             self.state.withLock { state in
@@ -110,7 +114,7 @@ final class SpareReceipts: Sendable {
         }
     }
 
-    /// Hidden from whoever looks through the receipts.
+    /// Returns the spares' directory, which is hidden from receipt listings.
     private static func folder(of store: LocalReceiptStore) -> String {
         "\(store.folder)/.spare"
     }

@@ -5,12 +5,14 @@ import CommandReceipts
 import Glibc
 import SystemPackage
 
-/// What the engine's own machine says of itself, as receipts write it down.
+/// The local machine's identity and clock, in the form that receipts record.
 enum ThisMachine {
-    /// Another with each start of the machine; empty where there is no `/proc`, and then no receipt can be kept.
+    /// The boot id.
+    ///
+    /// It is empty without `/proc`, in which case receipts cannot be kept.
     static let boot = text(ofFile: "/proc/sys/kernel/random/boot_id").map { String($0.prefix { $0 != "\n" }) } ?? ""
 
-    /// The clock that counts from the machine's start, time asleep included.
+    /// The time since boot, including suspend.
     static var now: HostMoment {
         var time = timespec()
         clock_gettime(CLOCK_BOOTTIME, &time)
@@ -21,7 +23,7 @@ enum ThisMachine {
         return HostMoment(boot: self.boot, sinceBoot: sinceBoot)
     }
 
-    /// The tick at which this process was born.
+    /// The start time of this process, in clock ticks.
     static let ownBirth = process("self")?.birth ?? 0
 
     struct Process {
@@ -54,7 +56,7 @@ enum ThisMachine {
         return String(decoding: bytes.prefix(count), as: UTF8.self)
     }
 
-    /// The names in a folder; nothing when it cannot be read.
+    /// Returns the names in a directory, or `nil` if it cannot be read.
     static func names(in path: String) -> [String]? {
         guard let folder = opendir(path) else {
             return nil

@@ -1,17 +1,21 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks which versions of which requests the broker takes; a broker answers this before anything else.
+/// Requests the API versions that the broker supports.
+///
+/// A broker answers it before any other request.
 struct ApiVersionsRequest: KafkaRequest {
     static let api = KafkaAPI.apiVersions
     static let replyLimit = 64 << 10
 
     struct Reply: Hashable, Sendable {
-        /// ``KafkaErrorCode/unsupportedVersion`` comes in the form of version 0, whatever was asked.
+        /// The error code.
+        ///
+        /// ``KafkaErrorCode/unsupportedVersion`` always arrives in the version 0 format.
         var error: KafkaErrorCode
         var versions: [Int16: ClosedRange<Int16>]
 
-        /// The highest version of a request that both sides speak.
+        /// Returns the highest version of a request that both sides support.
         func version(of api: KafkaAPI) -> Int16? {
             guard let theirs = self.versions[api.rawValue] else { return nil }
             let highest = min(theirs.upperBound, api.versions.upperBound)
@@ -21,7 +25,7 @@ struct ApiVersionsRequest: KafkaRequest {
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         guard version >= 3 else { return }
-        // Brokers count clients by these; anything but letters, digits, dots and hyphens is refused.
+        // Brokers use these for client metrics, and accept only letters, digits, dots and hyphens.
         writer.write("selfheal")
         writer.write("1")
         writer.writeTags()
@@ -30,7 +34,7 @@ struct ApiVersionsRequest: KafkaRequest {
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         let error = try reader.readErrorCode()
         if error == .unsupportedVersion, version > 0 {
-            // In version 0 there is nothing behind the list; brokers differ in whether the list says anything.
+            // Version 0 has no fields after the list, and some brokers leave the list empty.
             var plain = reader.plain
             let versions = try Self.versions(from: &plain)
             reader = plain
@@ -51,7 +55,7 @@ struct ApiVersionsRequest: KafkaRequest {
             return entry
         }
         var versions: [Int16: ClosedRange<Int16>] = [:]
-        // A range that is the wrong way round is no version at all.
+        // Ignore an inverted range.
         for entry in entries where entry.low <= entry.high { versions[entry.key] = entry.low...entry.high }
         return versions
     }

@@ -1,10 +1,14 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks for the state of the quorum of controllers; brokers pass it on to the active one.
+/// Requests the state of the KRaft quorum.
+///
+/// Brokers forward it to the active controller.
 struct DescribeQuorumRequest: KafkaRequest {
     static let api = KafkaAPI.describeQuorum
-    /// A quorum has three or five voters; observers are all brokers.
+    /// The list size limit.
+    ///
+    /// A quorum has three or five voters, but every broker is an observer.
     static let memberLimit = 10_000
 
     struct Voter: Hashable, Sendable {
@@ -39,7 +43,7 @@ struct DescribeQuorumRequest: KafkaRequest {
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         var reply = Reply(error: try reader.readErrorCode(), leader: -1, epoch: -1, highWatermark: -1, voters: [])
-        if version >= 2 { try reader.skipString() }  // the error in words
+        if version >= 2 { try reader.skipString() }  // error message
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
             try reader.skipString()
             for _ in 0..<(try reader.readCount(ofAtLeast: 25) ?? 0) {
@@ -79,7 +83,7 @@ struct DescribeQuorumRequest: KafkaRequest {
     ) throws(KafkaWireError) -> [Voter] {
         try reader.readList(ofAtLeast: 13, limit: self.memberLimit) { reader throws(KafkaWireError) in
             let id = try reader.readInt32()
-            if version >= 2 { try reader.skip(16) }  // its directory
+            if version >= 2 { try reader.skip(16) }  // directory id
             var voter = Voter(id: id, logEndOffset: try reader.readInt64(), lastCaughtUp: -1)
             if version >= 1 {
                 _ = try reader.readInt64()  // last fetch
@@ -90,7 +94,7 @@ struct DescribeQuorumRequest: KafkaRequest {
         }
     }
 
-    /// Ids with the addresses of their listeners.
+    /// Skips the list of node ids and their listener addresses.
     private static func skipNodes(of reader: inout KafkaReader) throws(KafkaWireError) {
         for _ in 0..<(try reader.readCount(ofAtLeast: 6) ?? 0) {
             _ = try reader.readInt32()
@@ -105,7 +109,9 @@ struct DescribeQuorumRequest: KafkaRequest {
     }
 }
 
-/// Asks for the cluster's identity, which a listener for controllers tells too, though it knows no Metadata.
+/// Requests the cluster id.
+///
+/// A controller listener answers this although it does not support Metadata.
 struct DescribeClusterRequest: KafkaRequest {
     static let api = KafkaAPI.describeCluster
 
@@ -118,14 +124,14 @@ struct DescribeClusterRequest: KafkaRequest {
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         writer.write(false)  // authorized operations
-        if version >= 1 { writer.write(Int8(2)) }  // controllers: only their listeners are asked this
+        if version >= 1 { writer.write(Int8(2)) }  // controllers: only their listeners get this request
         writer.writeTags()
     }
 
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         _ = try reader.readInt32()  // throttle time
         let error = try reader.readErrorCode()
-        try reader.skipString()  // the error in words
+        try reader.skipString()  // error message
         if version >= 1 { _ = try reader.readInt8() }
         let clusterID = try reader.readString()
         let controller = try reader.readInt32()
@@ -142,18 +148,20 @@ struct DescribeClusterRequest: KafkaRequest {
     }
 }
 
-/// Asks which partitions are being moved.
+/// Requests the partition reassignments in progress.
 struct ListReassignmentsRequest: KafkaRequest {
     static let api = KafkaAPI.listPartitionReassignments
 
     struct Reply: Hashable, Sendable {
         var error: KafkaErrorCode
-        /// How many replicas are being added, by partition; none where some are only taken away.
+        /// The number of replicas being added, by partition.
+        ///
+        /// It is zero if replicas are only being removed.
         var adding: [TopicPartition: Int32]
     }
 
     func write(to writer: inout KafkaWriter, version: Int16) {
-        writer.write(Int32(5_000))  // how long the controller may take, in milliseconds
+        writer.write(Int32(5_000))  // timeout in milliseconds
         writer.writeList(nil) { (_: inout KafkaWriter, _: String) in }  // all topics
         writer.writeTags()
     }
@@ -161,7 +169,7 @@ struct ListReassignmentsRequest: KafkaRequest {
     func read(from reader: inout KafkaReader, version: Int16) throws(KafkaWireError) -> Reply {
         _ = try reader.readInt32()  // throttle time
         var reply = Reply(error: try reader.readErrorCode(), adding: [:])
-        try reader.skipString()  // the error in words
+        try reader.skipString()  // error message
         for _ in 0..<(try reader.readCount(ofAtLeast: 3) ?? 0) {
             let topic = try reader.readString()
             for _ in 0..<(try reader.readCount(ofAtLeast: 8) ?? 0) {
@@ -172,7 +180,7 @@ struct ListReassignmentsRequest: KafkaRequest {
                 let removing = try reader.readCount(ofAtLeast: 4) ?? 0
                 try reader.skip(4 * removing)
                 try reader.skipTags()
-                // Some list partitions that are not on the move.
+                // Some brokers also list partitions that are not being reassigned.
                 guard adding + removing > 0 else { continue }
                 reply.adding[TopicPartition(topic: topic, partition: index)] = Int32(clamping: adding)
             }

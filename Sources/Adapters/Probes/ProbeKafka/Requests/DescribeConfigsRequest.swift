@@ -1,13 +1,15 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// Asks for settings of topics, or of the broker itself.
+/// Requests the settings of topics or of the broker itself.
 struct DescribeConfigsRequest: KafkaRequest {
     static let api = KafkaAPI.describeConfigs
 
     enum Resource: Hashable, Sendable {
         case topic(String)
-        /// Answered by this very broker alone; any other says that it is not the one.
+        /// A broker's settings.
+        ///
+        /// Only that broker answers, and any other returns an error.
         case broker(Int32)
     }
 
@@ -42,7 +44,7 @@ struct DescribeConfigsRequest: KafkaRequest {
         _ = try reader.readInt32()  // throttle time
         let answers = try reader.readList(ofAtLeast: 6) { reader throws(KafkaWireError) in
             let error = try reader.readErrorCode()
-            try reader.skipString()  // the error in words
+            try reader.skipString()  // error message
             _ = try reader.readInt8()
             let name = try reader.readString()
             var values: [String: String] = [:]
@@ -59,7 +61,7 @@ struct DescribeConfigsRequest: KafkaRequest {
         return answers
     }
 
-    /// What follows the value of a setting.
+    /// Skips the fields that follow a setting's value.
     private static func skipRest(of reader: inout KafkaReader, _ version: Int16) throws(KafkaWireError) {
         _ = try reader.readBool()  // read-only
         try reader.skip(1)  // the default, or in later versions the source

@@ -7,7 +7,9 @@ struct ListGroupsRequest: KafkaRequest {
 
     struct Group: Hashable, Sendable {
         var id: String
-        /// `consumer`; empty for those who only keep offsets; `connect` and others have none.
+        /// `consumer`, or empty for a group that only stores offsets.
+        ///
+        /// Other types, such as `connect`, have no offsets.
         var protocolType: String
     }
 
@@ -41,7 +43,9 @@ struct OffsetFetchRequest: KafkaRequest {
 
     struct Reply: Hashable, Sendable {
         var error: KafkaErrorCode
-        /// The next offset to be read, by partition; what was never committed is left out.
+        /// The next offset to read, by partition.
+        ///
+        /// Partitions without a commit are omitted.
         var committed: [TopicPartition: Int64]
         /// The first error of a partition.
         var partitionError: KafkaErrorCode
@@ -52,7 +56,7 @@ struct OffsetFetchRequest: KafkaRequest {
     func write(to writer: inout KafkaWriter, version: Int16) {
         writer.write(self.group)
         writer.writeList(nil) { (_: inout KafkaWriter, _: String) in }  // all topics
-        if version >= 7 { writer.write(false) }  // as it is now, pending transactions or not
+        if version >= 7 { writer.write(false) }  // do not wait for pending transactions
         writer.writeTags()
     }
 
@@ -65,7 +69,7 @@ struct OffsetFetchRequest: KafkaRequest {
                 let index = try reader.readInt32()
                 let offset = try reader.readInt64()
                 if version >= 5 { _ = try reader.readInt32() }  // leader epoch
-                try reader.skipString()  // what the group wrote beside it
+                try reader.skipString()  // commit metadata
                 let error = try reader.readErrorCode()
                 try reader.skipTags()
                 if error != .none, reply.partitionError == .none { reply.partitionError = error }

@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// An error number of Kafka's protocol, with the names its own documentation uses.
+/// A Kafka protocol error code, named as in Kafka's documentation.
 package struct KafkaErrorCode: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     package var rawValue: Int16
 

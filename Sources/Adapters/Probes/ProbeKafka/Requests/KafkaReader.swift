@@ -1,16 +1,16 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// A message that ends early, or holds a length or count that cannot be.
+/// A message that is truncated or contains an impossible length or count.
 struct KafkaWireError: Error, Hashable, Sendable {
     var message: String
 }
 
-/// Reads Kafka's binary encoding: big-endian numbers, and texts and lists with their length before them.
+/// Reads Kafka's binary encoding: big-endian numbers, and length-prefixed strings and lists.
 ///
-/// In a flexible version lengths are variable-length numbers, one too large so that zero stands for "none", and every
-/// structure ends with tagged fields. The reader knows which it is, so that one function reads both. A count is believed only
-/// as far as the bytes that are left could hold it, so memory is bounded by what came.
+/// In flexible versions, lengths are varints offset by one, so that zero means null, and every structure ends with
+/// tagged fields. The reader knows the mode, so one function parses both. Counts are validated against the remaining
+/// bytes, so memory use is bounded by the input size.
 struct KafkaReader {
     private let bytes: [UInt8]
     private var position: Int
@@ -22,7 +22,7 @@ struct KafkaReader {
         self.isFlexible = isFlexible
     }
 
-    /// The rest in the encoding of versions that are not flexible.
+    /// A reader for the remaining bytes in the non-flexible encoding.
     var plain: Self { Self(self.bytes, from: self.position) }
 
     var remaining: Int { self.bytes.count - self.position }
@@ -53,7 +53,7 @@ struct KafkaReader {
         KafkaErrorCode(rawValue: try self.readInt16())
     }
 
-    /// Seven bits a byte, the lowest first; five bytes at most.
+    /// Reads an unsigned varint of at most five bytes.
     mutating func readUnsigned() throws(KafkaWireError) -> Int {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 35, by: 7) {
@@ -77,7 +77,7 @@ struct KafkaReader {
         return value
     }
 
-    // MARK: Texts
+    // MARK: Strings
 
     mutating func readString() throws(KafkaWireError) -> String {
         guard let text = try self.readNullableString() else {
@@ -100,7 +100,9 @@ struct KafkaReader {
         return text
     }
 
-    /// Bytes with their length before them; none for those that are absent.
+    /// Reads length-prefixed bytes.
+    ///
+    /// A null value is returned as empty.
     mutating func readBytes() throws(KafkaWireError) -> [UInt8] {
         let length = self.isFlexible ? try self.readUnsigned() - 1 : Int(try self.readInt32())
         guard length != -1 else { return [] }
@@ -115,7 +117,7 @@ struct KafkaReader {
         try self.skip(length)
     }
 
-    /// What may be long and is of no use here, such as a member's assignment.
+    /// Skips unneeded bytes, such as a member's assignment.
     mutating func skip(_ count: Int) throws(KafkaWireError) {
         guard count >= 0, count <= self.remaining else {
             throw KafkaWireError(message: "cannot skip \(count) bytes, because only \(self.remaining) are left")
@@ -125,7 +127,9 @@ struct KafkaReader {
 
     // MARK: Lists
 
-    /// How many elements follow, `nil` for no list; `least` is the size of the smallest element in bytes.
+    /// Reads a list's element count, or `nil` for a null list.
+    ///
+    /// `least` is the minimum element size in bytes.
     mutating func readCount(ofAtLeast least: Int) throws(KafkaWireError) -> Int? {
         let count = self.isFlexible ? try self.readUnsigned() - 1 : Int(try self.readInt32())
         if count == -1 { return nil }
@@ -150,7 +154,7 @@ struct KafkaReader {
         return elements
     }
 
-    /// Passes over what later versions append to a structure.
+    /// Skips the tagged fields that later versions append to a structure.
     mutating func skipTags() throws(KafkaWireError) {
         guard self.isFlexible else { return }
         let count = try self.readUnsigned()

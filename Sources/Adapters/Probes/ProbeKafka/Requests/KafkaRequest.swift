@@ -1,7 +1,7 @@
 // Selfheal
 // SPDX-License-Identifier: Apache-2.0
 
-/// The requests that are sent here: those that log in, and those that only read.
+/// The requests that the probe sends, which only authenticate or read.
 package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case listOffsets = 2
     case metadata = 3
@@ -15,14 +15,14 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     case describeQuorum = 55
     case describeCluster = 60
 
-    /// The versions that are written and read here.
+    /// The supported versions.
     var versions: ClosedRange<Int16> {
         switch self {
         case .listOffsets: 1...7
         case .metadata: 1...12
         case .offsetFetch: 2...7
         case .listGroups: 0...4
-        // In version 0 what follows has no frame.
+        // In version 0 the following SASL messages are not framed as Kafka requests.
         case .saslHandshake: 1...1
         case .saslAuthenticate: 0...2
         case .apiVersions: 0...4
@@ -45,7 +45,7 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// As it stands in messages.
+    /// The name for messages.
     var name: String {
         switch self {
         case .listOffsets: "ListOffsets"
@@ -63,12 +63,12 @@ package enum KafkaAPI: Int16, CaseIterable, Hashable, Sendable {
     }
 }
 
-/// A request and how its answer is read, both by version.
+/// A request that can encode itself and decode its response in each supported version.
 protocol KafkaRequest: Sendable {
     associatedtype Reply: Sendable
 
     static var api: KafkaAPI { get }
-    /// The longest answer that is taken, in bytes.
+    /// The maximum response size in bytes.
     static var replyLimit: Int { get }
 
     func write(to writer: inout KafkaWriter, version: Int16)
@@ -81,7 +81,7 @@ extension KafkaRequest {
     /// The request with its header and length, as it goes over the wire.
     func frame(version: Int16, correlation: Int32, client: String) -> [UInt8] {
         let isFlexible = version >= Self.api.firstFlexibleVersion
-        // The client's name keeps the old encoding in the header of flexible versions too.
+        // The client id uses the old encoding even in flexible headers.
         var head = KafkaWriter()
         head.write(Self.api.rawValue)
         head.write(version)
@@ -103,7 +103,7 @@ extension KafkaRequest {
         guard number == correlation else {
             throw KafkaWireError(message: "an answer to request \(number) instead of \(correlation)")
         }
-        // The answer to ApiVersions has the old header in all versions: its reader does not know the version yet.
+        // ApiVersions responses always use the old header, because the client does not know the version yet.
         if Self.api != .apiVersions { try head.skipTags() }
         let reply = try self.read(from: &head, version: version)
         guard head.remaining == 0 else { throw KafkaWireError(message: "\(head.remaining) bytes too many") }

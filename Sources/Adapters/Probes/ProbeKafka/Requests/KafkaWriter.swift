@@ -33,7 +33,8 @@ struct KafkaWriter {
         guard let text else {
             return self.isFlexible ? self.writeUnsigned(0) : self.write(Int16(-1))
         }
-        // Names of topics and groups are shorter; a longer one would make the rest of the request mean something else.
+        // Topic and group names are shorter than this. A longer string would overflow its length prefix and corrupt the
+        // request.
         let bytes = Array(text.utf8.prefix(Int(Int16.max)))
         if self.isFlexible { self.writeUnsigned(bytes.count + 1) } else { self.write(Int16(bytes.count)) }
         self.bytes += bytes

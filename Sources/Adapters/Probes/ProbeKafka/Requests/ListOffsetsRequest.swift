@@ -7,28 +7,30 @@ struct TopicPartition: Hashable, Sendable {
     var partition: Int32
 }
 
-/// Asks the leader of partitions for the first offset at or after a moment, or for either end.
+/// Requests from a partition leader the first offset at or after a time, or the offset at either end of the log.
 struct ListOffsetsRequest: KafkaRequest {
     static let api = KafkaAPI.listOffsets
 
-    /// Stands where a moment would: the offset the next record will have.
+    /// The special timestamp for the offset of the next record.
     static let latest: Int64 = -1
-    /// Stands where a moment would: the oldest offset there is.
+    /// The special timestamp for the oldest offset.
     static let earliest: Int64 = -2
 
     struct Answer: Hashable, Sendable {
         var partition: TopicPartition
         var error: KafkaErrorCode
-        /// Of the record found, in milliseconds since 1970; -1 for an end of the log, or none.
+        /// The record's timestamp in Unix milliseconds, or -1 for an end of the log or no record.
         var timestamp: Int64
-        /// -1 if there is no record so young.
+        /// -1 if no record is that recent.
         var offset: Int64
     }
 
-    /// For each partition a moment in milliseconds since 1970; no partition twice, which brokers refuse.
+    /// The timestamp to query for each partition, in Unix milliseconds.
+    ///
+    /// Brokers reject duplicate partitions.
     var wanted: [(topic: String, partitions: [(index: Int32, timestamp: Int64)])]
 
-    /// Puts what belongs to a topic together; the order is that of the names, so that the same question has the same bytes.
+    /// Groups the partitions by topic and sorts them by name, so that equal requests encode identically.
     init(_ timestamps: [TopicPartition: Int64]) {
         self.wanted = Dictionary(grouping: timestamps.keys, by: \.topic)
             .sorted { $0.key < $1.key }
@@ -42,12 +44,12 @@ struct ListOffsetsRequest: KafkaRequest {
 
     func write(to writer: inout KafkaWriter, version: Int16) {
         writer.write(Int32(-1))  // a client, not a replica
-        if version >= 2 { writer.write(Int8(0)) }  // transactions that are open count
+        if version >= 2 { writer.write(Int8(0)) }  // include uncommitted records
         writer.writeList(self.wanted) { writer, topic in
             writer.write(topic.topic)
             writer.writeList(topic.partitions) { writer, partition in
                 writer.write(partition.index)
-                if version >= 4 { writer.write(Int32(-1)) }  // any epoch of the leader
+                if version >= 4 { writer.write(Int32(-1)) }  // any leader epoch
                 writer.write(partition.timestamp)
                 writer.writeTags()
             }

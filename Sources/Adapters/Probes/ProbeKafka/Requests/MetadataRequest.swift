@@ -4,7 +4,7 @@
 /// A broker as others list it.
 package struct KafkaBroker: Hashable, Sendable {
     package var id: Int32
-    /// What it advertises to clients.
+    /// The advertised host.
     package var host: String
     package var port: Int32
 
@@ -18,7 +18,7 @@ package struct KafkaBroker: Hashable, Sendable {
 /// Asks for the brokers that are alive, the controller, and topics with their partitions.
 struct MetadataRequest: KafkaRequest {
     static let api = KafkaAPI.metadata
-    /// Some 400,000 partitions of three replicas.
+    /// Enough for about 400,000 partitions with three replicas.
     static let replyLimit = 16 << 20
     static let brokerLimit = 10_000
     static let topicLimit = 100_000
@@ -36,7 +36,7 @@ struct MetadataRequest: KafkaRequest {
         var leader: Int32
         var replicas: Int32
         var inSync: Int32
-        /// Whether the broker that was asked about is one of those in sync.
+        /// Whether the broker in `member` is in the ISR.
         var isMemberInSync = false
         var isMemberReplica = false
         var leaderEpoch: Int32 = -1
@@ -53,13 +53,13 @@ struct MetadataRequest: KafkaRequest {
     struct Reply: Hashable, Sendable {
         var brokers: [KafkaBroker]
         var clusterID: String?
-        /// The active controller where ZooKeeper elects it, else any broker that is alive; -1 for none.
+        /// The active controller in ZooKeeper mode, any live broker in KRaft mode, or -1.
         var controller: Int32
         var topics: [Topic]
     }
 
     var topics: Topics
-    /// The broker of which each partition says whether it is in sync; nothing, and none does.
+    /// The broker whose ISR membership is recorded for each partition, if any.
     var member: Int32?
 
     func write(to writer: inout KafkaWriter, version: Int16) {
@@ -78,7 +78,7 @@ struct MetadataRequest: KafkaRequest {
             writer.write(name)
             writer.writeTags()
         }
-        if version >= 4 { writer.write(false) }  // a look creates no topic
+        if version >= 4 { writer.write(false) }  // never create topics
         if (8...10).contains(version) { writer.write(false) }
         if version >= 8 { writer.write(false) }
         writer.writeTags()

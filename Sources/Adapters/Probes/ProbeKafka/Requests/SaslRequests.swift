@@ -3,7 +3,7 @@
 
 import RunVocabulary
 
-/// Says by which mechanism we log in.
+/// Selects the SASL mechanism.
 struct SaslHandshakeRequest: KafkaRequest {
     static let api = KafkaAPI.saslHandshake
     static let replyLimit = 64 << 10
@@ -12,7 +12,7 @@ struct SaslHandshakeRequest: KafkaRequest {
 
     struct Reply: Hashable, Sendable {
         var error: KafkaErrorCode
-        /// Those that the listener knows.
+        /// The mechanisms that the listener supports.
         var mechanisms: [String]
     }
 
@@ -58,7 +58,7 @@ struct SaslAuthenticateRequest: KafkaRequest {
 extension KafkaConnection {
     private static var action: String { "log in" }
 
-    /// Proves who asks, before anything else may be asked.
+    /// Authenticates, which must happen before any other request.
     mutating func logIn(_ login: KafkaLogin) async throws(KafkaProblem) {
         let greeting = try await self.ask(SaslHandshakeRequest(mechanism: login.mechanism.rawValue))
         guard greeting.error == .none else {
@@ -103,7 +103,7 @@ extension KafkaConnection {
     private mutating func prove(_ bytes: [UInt8]) async throws(KafkaProblem) -> [UInt8] {
         let answer = try await self.ask(SaslAuthenticateRequest(bytes: bytes))
         guard answer.error == .none else {
-            // The broker's words, which are for people and may be anything.
+            // The broker's message is untrusted free text.
             let words = (answer.message ?? "").filter { !$0.isNewline }.prefix(200)
             throw self.problem(.login("\(answer.error)\(words.isEmpty ? "" : ": \(words)")"), Self.action)
         }
