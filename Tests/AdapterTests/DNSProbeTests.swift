@@ -23,7 +23,7 @@ import Testing
         return try await ProbeBench.look(.generic(question), resolverFile: resolverFile, timeout: timeout)
     }
 
-    @Test func `a real server tells addresses of both types, aliases included, and what there is not`() async throws {
+    @Test func `a real server returns A and AAAA records, follows aliases, and reports missing names`() async throws {
         let port = try TestServer.freePort()
         let options = [
             "--no-daemon", "--conf-file=/dev/null", "--no-hosts", "--no-resolv", "--listen-address=127.0.0.1",
@@ -68,7 +68,7 @@ import Testing
         }
     }
 
-    @Test func `of several servers the first that knows is believed`() async throws {
+    @Test func `the first server with a definite answer is used`() async throws {
         let failing = try Self.server { Array($0[0..<2]) + [0x81, 0x82, 0, 1, 0, 0, 0, 0, 0, 0] + $0[12...] }
         let knowing = try Self.server { message in
             Array(message[0..<2]) + [0x81, 0x80, 0, 1, 0, 1, 0, 0, 0, 0] + message[12...]
@@ -85,7 +85,7 @@ import Testing
         #expect(known["addresses"] == .strings(["192.0.2.9"]), "\(known)")
     }
 
-    @Test func `servers are those of the system's file, three at most`() {
+    @Test func `at most three servers are read from the resolver file`() {
         let text = """
             # nameserver 192.0.2.1
             search example.com
@@ -102,7 +102,7 @@ import Testing
         #expect(ResolverFile.read("/nowhere/at/all") == "")
     }
 
-    @Test func `silence and garbage are unknown, and a refused connection is not`() async throws {
+    @Test func `a timeout or garbage is unknown, and a refused connection is definite`() async throws {
         let silent = try Self.server { _ in [] }
         let strange = try Self.server { _ in Array(repeating: 0xFF, count: 40) }
         defer {
@@ -123,7 +123,7 @@ import Testing
         }
     }
 
-    @Test func `a name that is none, and a system without servers, are said`() async throws {
+    @Test func `an invalid name and a missing name server are reported`() async throws {
         for name in ["", "a..b", String(repeating: "a", count: 64), "ä.example", "a b"] {
             let facts = try await Self.look(name, of: "127.0.0.1:1")
             #expect(facts["answered"] == nil && facts.problemText.contains("no name"), "\(facts)")

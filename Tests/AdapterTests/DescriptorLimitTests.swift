@@ -17,12 +17,16 @@ import Testing
             (nodes: 10_000, soft: 1_024, hard: 20_000, wanted: 20_000),
         ] as [(nodes: Int, soft: UInt64, hard: UInt64, wanted: UInt64?)]
     )
-    func `a fleet gets the descriptors that it may need`(nodes: Int, soft: UInt64, hard: UInt64, wanted: UInt64?) throws
-    {
+    func `the descriptor limit grows with the number of nodes`(
+        nodes: Int,
+        soft: UInt64,
+        hard: UInt64,
+        wanted: UInt64?
+    ) throws {
         #expect(try DescriptorLimit.wanted(forNodes: nodes, soft: soft, hard: hard) == wanted)
     }
 
-    @Test func `a hard limit that is too low is refused with the cure`() throws {
+    @Test func `a hard limit that is too low is refused with the fix`() throws {
         let shortage = try #require(throws: DescriptorLimit.Shortage.self) {
             try DescriptorLimit.wanted(forNodes: 1_000, soft: 1_024, hard: 1_500)
         }

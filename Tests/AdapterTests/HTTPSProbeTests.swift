@@ -37,7 +37,7 @@ import Testing
         server.serve_forever()
         """
 
-    @Test func `an answer over TLS is one whose certificate is trusted`() async throws {
+    @Test func `an HTTPS response counts only if the certificate is trusted`() async throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "https-probe-\(UUID().uuidString)").path()
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: folder) }

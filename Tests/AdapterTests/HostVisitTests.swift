@@ -57,7 +57,7 @@ import Testing
         return (try TestServer(options: [command]), folder)
     }
 
-    @Test func `a host as it should be is fine, and nothing is made there`() async throws {
+    @Test func `a healthy host passes, and nothing is created on it`() async throws {
         let (server, home) = try self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         let host = try await self.visit(try self.node(server))
@@ -67,7 +67,7 @@ import Testing
         #expect(try FileManager.default.contentsOfDirectory(atPath: home.path).isEmpty)
     }
 
-    @Test func `a port where nobody listens stops at the connection`() async throws {
+    @Test func `a closed port fails the connection check`() async throws {
         let server = try TestServer()
         let host = try await self.visit(try self.node(server, port: try TestServer.freePort()))
         #expect(self.stop(host) == .tcp)
@@ -75,14 +75,14 @@ import Testing
         #expect(host.findings.first?.cure?.contains("sshd is running there") == true, "\(host)")
     }
 
-    @Test func `a name that nobody knows stops at the name`() async throws {
+    @Test func `an unresolvable name fails the name check`() async throws {
         let server = try TestServer()
         var node = try self.node(server)
         node.ssh?.address = "no-such-host.invalid"
         #expect(self.stop(try await self.visit(node)) == .name)
     }
 
-    @Test func `another host key than the pinned one stops at the key`() async throws {
+    @Test func `a host key that differs from the pinned one fails the key check`() async throws {
         let server = try TestServer()
         try server.makeKey("stranger", type: "ed25519")
         let host = try await self.visit(try self.node(server, hostKey: "stranger"))
@@ -91,7 +91,7 @@ import Testing
         #expect(host.findings.first?.says.contains("differs from the pinned one") == true, "\(host)")
     }
 
-    @Test func `a key that is not let in stops at the login`() async throws {
+    @Test func `a rejected key fails the login check`() async throws {
         let server = try TestServer()
         try server.makeKey("outsider", type: "ed25519")
         let host = try await self.visit(try self.node(server, identity: "outsider"))
@@ -99,32 +99,32 @@ import Testing
         #expect(host.findings.first?.cure?.contains("authorized_keys") == true, "\(host)")
     }
 
-    @Test func `a key file that is not there stops at the login`() async throws {
+    @Test func `a missing key file fails the login check`() async throws {
         let server = try TestServer()
         #expect(self.stop(try await self.visit(try self.node(server, identity: "nothing"))) == .login)
     }
 
-    @Test func `an account that runs no commands stops at the shell`() async throws {
+    @Test func `an account that runs no commands fails the shell check`() async throws {
         let server = try TestServer(options: ["ForceCommand echo This account is not available; exit 1"])
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == .shell)
         #expect(host.findings.first?.says.contains("This account is not available") == true, "\(host)")
     }
 
-    @Test func `a login shell that is not like sh stops at the shell`() async throws {
+    @Test func `a non-POSIX login shell fails the shell check`() async throws {
         let server = try TestServer(options: [#"ForceCommand SHELL=/usr/bin/fish sh -c "$SSH_ORIGINAL_COMMAND""#])
         let host = try await self.visit(try self.node(server))
         #expect(self.stop(host) == .shell)
         #expect(host.findings.first?.says.contains("/usr/bin/fish") == true, "\(host)")
     }
 
-    @Test func `what a login prints is not taken for an answer`() async throws {
+    @Test func `login output is not parsed as a response`() async throws {
         let (server, home) = try self.server(saying: "echo hello 1; echo answer refused shell x; ")
         defer { try? FileManager.default.removeItem(at: home) }
         #expect(try await self.visit(try self.node(server)).grade == .fine)
     }
 
-    @Test func `a folder of receipts that cannot be made is said`() async throws {
+    @Test func `a receipt directory that cannot be created is reported`() async throws {
         let (server, home) = try self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         // A plain file prevents even root from creating the directory.
@@ -134,7 +134,7 @@ import Testing
         #expect(host.findings.first?.says.contains(home.path) == true, "\(host)")
     }
 
-    @Test func `a host without setsid is said to lack it`() async throws {
+    @Test func `a missing setsid is reported`() async throws {
         let bin = FileManager.default.temporaryDirectory.appending(path: "selfheal-bin-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: bin, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: bin) }
@@ -150,7 +150,7 @@ import Testing
         #expect(host.findings.first?.says.contains("setsid") == true, "\(host)")
     }
 
-    @Test func `one host that never answers delays no other, and the time is bounded`() async throws {
+    @Test func `an unresponsive host times out without delaying the others`() async throws {
         let (server, home) = try self.server()
         defer { try? FileManager.default.removeItem(at: home) }
         let silent = try Listener(backlog: 8)
@@ -167,11 +167,11 @@ import Testing
         #expect(ContinuousClock.now - begin < .seconds(60))
     }
 
-    @Test func `a node without ssh is not asked`() async throws {
+    @Test func `a node without SSH is skipped`() async throws {
         #expect(try await self.visit(Node(name: "bare", host: "127.0.0.1", roles: [])).grade == .note)
     }
 
-    @Test func `more hosts than are asked at once are all asked`() async throws {
+    @Test func `hosts beyond the concurrency limit are all inspected`() async throws {
         let port = try TestServer.freePort()
         let server = try TestServer()
         let nodes = try (0..<150).map { try self.node(server, name: NodeName("host\($0)"), port: port) }
@@ -204,7 +204,7 @@ import Testing
     }
 
     @Test(.enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/dpkg-query"), "Debian has it"))
-    func `a library that nobody packaged is said to be so`() async {
+    func `an unpackaged library is reported as such`() async {
         let maps = "7f0000000000-7f0000001000 r-xp 00000000 08:01 42  /opt/own/lib/libyaml-0.so.2.0.9\n"
         let facts = await LoadedLibraries(maps: maps).package(of: .libyaml)
         #expect(facts == .none(file: "/opt/own/lib/libyaml-0.so.2.0.9"))

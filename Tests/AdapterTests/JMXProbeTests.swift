@@ -65,7 +65,7 @@ import Testing
         return try await ProbeBench.look(.generic(question), at: node)
     }
 
-    @Test func `numbers, texts and parts of a value are read`() async throws {
+    @Test func `numbers, strings and parts of composite values are read`() async throws {
         let agent = try Self.agent()
         defer { agent.stop() }
         let used = try await Self.look(agent.port, "Heap", path: "used")
@@ -91,7 +91,7 @@ import Testing
         #expect(try await ProbeBench.look(.generic(whole))["value"] == .double(0.25))
     }
 
-    @Test func `what is no single value, or not there, is a problem and no number`() async throws {
+    @Test func `a composite or missing attribute gives a problem and no value`() async throws {
         let agent = try Self.agent()
         defer { agent.stop() }
         let heap = try await Self.look(agent.port, "Heap")
@@ -106,7 +106,7 @@ import Testing
     }
 
     @Test(arguments: ["", "{}", "[]", #"{"status":"200","value":1}"#, #"{"status":200}"#, "<html>", #"{"value":1}"#])
-    func `another answer tells nothing`(body: String) async throws {
+    func `an unexpected response gives no value`(body: String) async throws {
         let server = try ScriptedServer { connection, _ in
             while connection.request() != nil { connection.answer("200 OK", body: body) }
         }
@@ -116,7 +116,7 @@ import Testing
         #expect(!facts.problemText.isEmpty)
     }
 
-    @Test func `a refused connection is a definite answer, and a port that there is not is none`() async throws {
+    @Test func `a refused connection is definite, and an undefined port is unknown`() async throws {
         try await ProbeBench.withClosedPort { port in
             let facts = try await Self.look(port, "Load")
             #expect(facts["answered"] == .bool(false), "\(facts)")

@@ -50,7 +50,7 @@ import Testing
         return reports
     }
 
-    @Test func `every field of the language comes with its type`() async throws {
+    @Test func `every declared field is returned with its type`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let reports = try await self.probe(Self.inventory(stage), [.metadata, .replication, .lag])
@@ -73,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `other brokers are reached where the configuration says`() async throws {
+    @Test func `other brokers are reached at their configured addresses`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         let shadow = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer {
@@ -90,7 +90,7 @@ import Testing
         #expect(shadow.asked(of: 2).contains("3v12"))
     }
 
-    @Test func `a broker of another cluster tells nothing that could be acted upon`() async throws {
+    @Test func `a broker of another cluster gives unknown facts`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let reports = try await self.probe(Self.inventory(stage, clusterID: "c9"), [.metadata, .replication])
@@ -104,7 +104,7 @@ import Testing
         }
     }
 
-    @Test func `a monitor may be a broker's own word`() async throws {
+    @Test func `a monitor can use the broker's own status`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let inventory = Self.inventory(stage)

@@ -97,7 +97,7 @@ import Testing
         #"{"kind":"PodList","apiVersion":"v1","metadata":\#(metadata),"items":[\#(pods.joined(separator: ","))]}"#
     }
 
-    @Test func `a pod is ready, or it is said why it is not`() async throws {
+    @Test func `a pod is reported as ready, or with the reason why it is not`() async throws {
         let path = "/api/v1/namespaces/kafka/pods"
         let (server, access) = try Self.server([
             "\(path)/kafka-0": Self.pod("kafka-0", restarts: 3),
@@ -119,7 +119,7 @@ import Testing
         #expect(gone["problem"] == .string("there is no pod 'kafka-3' in 'kafka'"))
     }
 
-    @Test func `pods are chosen by their labels, and those that have ended do not count`() async throws {
+    @Test func `pods are selected by label, and terminated pods are ignored`() async throws {
         let path = "/api/v1/namespaces/kafka/pods?labelSelector="
         // The items of a list have no kind.
         let pods = [
@@ -200,7 +200,7 @@ import Testing
         #expect(facts["reason"] == .string("Init:CrashLoopBackOff") && facts["restarts"] == .int(17), "\(facts)")
     }
 
-    @Test func `the token is read for each question`() async throws {
+    @Test func `the token is reread for each request`() async throws {
         let path = "/api/v1/namespaces/kafka/pods/kafka-0"
         let (server, open) = try Self.server([path: Self.pod("kafka-0")], token: "second")
         defer { server.stop() }
@@ -228,7 +228,7 @@ import Testing
         #"{"kind":"Status","reason":"Forbidden","message":"pods \"kafka-0\" is forbidden","code":403}"#,
         "{\"kind\":" + String(repeating: "[", count: 100_000),
     ])
-    func `an answer of another form tells nothing of the pod`(body: String) async throws {
+    func `an unexpected response gives no pod facts`(body: String) async throws {
         let (server, access) = try Self.server(["/api/v1/namespaces/kafka/pods/kafka-0": body])
         defer { server.stop() }
         let facts = try await Self.look(ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"]), access)
@@ -236,7 +236,7 @@ import Testing
         #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
     }
 
-    @Test func `what cannot be asked is said, and silence and refusal say nothing of the pod`() async throws {
+    @Test func `an invalid probe is reported, and a timeout or refusal gives no pod facts`() async throws {
         let question = ProbeCall(.kubernetes, ["namespace": "kafka", "pod": "kafka-0"])
         let nobody = try await Self.look(question, nil)
         #expect(nobody.problemText.contains("kubernetes: { url"), "\(nobody)")
@@ -287,7 +287,7 @@ import Testing
         Template(try #require(CELTemplate.parse(text).0), place: Place(line: 1, column: 1))
     }
 
-    @Test func `over TLS, whoever is not vouched for tells nothing`() async throws {
+    @Test func `an untrusted API server gives no facts`() async throws {
         try await ProbeBench.inFolder { folder in
             let certificate = try MailSink.Certificate(in: folder)
             let port = try TestServer.freePort()

@@ -89,7 +89,7 @@ import Testing
         #expect(report.standardOutput == "selfheal-superv\n")
     }
 
-    @Test func `a command goes on without its engine, and the next one hears how it ended`() async throws {
+    @Test func `a command survives its engine, and the next engine gets its result`() async throws {
         let machine = try Machine()
         let act = machine.act([
             "sh", "-c", "until [ -e '\(machine.folder)/go' ]; do sleep 0.01; done; echo late; exit 7",
@@ -118,7 +118,7 @@ import Testing
 
     // A receipt in a preallocated directory behaves like any other. The test runs more concurrent commands than there
     // are such directories, and a later engine queries all of them through the shell programs.
-    @Test func `receipts that were made beforehand say the same as others`() async throws {
+    @Test func `preallocated receipts behave like other receipts`() async throws {
         let machine = try Machine()
         let engine = try await self.ready(machine, term: 1)
         let spare = "\(machine.folder)/effects/.spare"
@@ -150,7 +150,7 @@ import Testing
         #expect(lines.count == acts.count)
     }
 
-    @Test func `an engine that got ready before a newer one came starts nothing`() async throws {
+    @Test func `an engine with an older term starts nothing`() async throws {
         let machine = try Machine()
         let older = try await self.ready(machine, term: 1)
         let newer = try await self.ready(machine, term: 2)
@@ -164,14 +164,14 @@ import Testing
         #expect(await newer.run(next, on: nil) { _ in }.ending == .exited(status: 0))
     }
 
-    @Test func `whoever deletes the receipts of an engine that got ready does not stop it`() async throws {
+    @Test func `deleting preallocated receipts does not stop the engine`() async throws {
         let machine = try Machine()
         let engine = try await self.ready(machine, term: 1)
         try FileManager.default.removeItem(atPath: "\(machine.folder)/effects")
         #expect(await engine.run(machine.act(["true"]), on: nil) { _ in }.ending == .exited(status: 0))
     }
 
-    @Test func `a supervisor that was killed leaves its command in doubt, and the next command has a new one`()
+    @Test func `a killed supervisor leaves its command in doubt, and is replaced for the next`()
         async throws
     {
         let machine = try Machine()
@@ -190,7 +190,7 @@ import Testing
         #expect(await engine.run(next, on: nil) { _ in }.ending == .exited(status: 0))
     }
 
-    @Test func `after a restart of the machine no receipt proves that nothing ran`() async throws {
+    @Test func `after a reboot a missing receipt does not prove that nothing ran`() async throws {
         let machine = try Machine()
         _ = try await machine.engine().run(machine.act(["true"], as: "run.other.here.1.0"), on: nil) { _ in }
         let act = machine.act(["true"])
@@ -211,7 +211,7 @@ import Testing
 
     // No command fills the journal's disk. One command prints 20 MB and exits immediately. Another leaves behind a
     // child that prints as much in small pieces.
-    @Test func `of endless output only both ends are kept, also of what a command leaves behind`() async throws {
+    @Test func `only the head and tail of endless output are kept, also for background processes`() async throws {
         let machine = try Machine()
         let engine = try machine.engine()
         let quick = machine.act(["sh", "-c", "echo first; head -c 20000000 /dev/zero; echo last"])
@@ -230,7 +230,7 @@ import Testing
         _ = FileManager.default.createFile(atPath: "\(machine.folder)/done", contents: nil)
     }
 
-    @Test func `a command has the engine's variables, but not its secrets`() async throws {
+    @Test func `a command inherits the engine's environment without its secrets`() async throws {
         let machine = try Machine()
         setenv("SELFHEAL_TEST_SECRET", "sesame", 1)
         let supervisor = LocalSupervisor()
@@ -250,7 +250,7 @@ import Testing
 
     // An unresponsive mount blocks only one command. The test suspends the supervisor, as the kernel does while a
     // command that it starts waits for such a mount.
-    @Test func `a command that does not begin is given up, and the next one does`() async throws {
+    @Test func `a command that hangs on startup is abandoned, and the next one starts`() async throws {
         let machine = try Machine()
         var patience = ReceiptCommandRunner.RetrySettings()
         patience.start = .milliseconds(300)
@@ -271,7 +271,7 @@ import Testing
 
     // A command's timeout still applies when the disk is full.
     @Test(.enabled(if: geteuid() == 0, "needs root, to mount"))
-    func `on a full disk a command ends in time, too`() async throws {
+    func `a command times out even on a full disk`() async throws {
         let machine = try Machine()
         #expect(mount("tmpfs", machine.folder, "tmpfs", 0, "size=2m") == 0)
         defer { umount2(machine.folder, Int32(MNT_DETACH)) }
@@ -280,7 +280,7 @@ import Testing
         #expect(try await machine.engine().run(act, on: nil) { _ in }.ending == .timedOut)
     }
 
-    @Test func `what cannot be started says so as a shell does`() async throws {
+    @Test func `a program that cannot be started is reported as a shell would`() async throws {
         let machine = try Machine()
         let engine = try machine.engine()
         let absent = await engine.run(machine.act(["no-such-program"]), on: nil) { _ in }
@@ -296,7 +296,7 @@ import Testing
         #expect(reason.contains("\(machine.folder)/none: No such file or directory"))
     }
 
-    @Test func `many commands at once each have their own end`() async throws {
+    @Test func `concurrent commands each get their own result`() async throws {
         let machine = try Machine()
         let engine = try machine.engine()
         let endings = await withTaskGroup(of: (Int, CommandReport.Ending).self) { group in

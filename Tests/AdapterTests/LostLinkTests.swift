@@ -84,7 +84,7 @@ import Testing
         try? FileManager.default.removeItem(atPath: self.folder)
     }
 
-    @Test func `a stop that finds the link cut is tried again, and confirmed once the link is back`() async throws {
+    @Test func `a stop is retried while the link is down, and confirmed when it is back`() async throws {
         defer { self.clean() }
         let runner = try self.runner()
         let act = self.act(timeout: .minutes(10))
@@ -100,7 +100,7 @@ import Testing
         #expect(kill(pid, 0) != 0)
     }
 
-    @Test func `a stop whose link stays cut ends in doubt, and says that it may still run`() async throws {
+    @Test func `a stop is in doubt if the link stays down, and warns that the command may run`() async throws {
         defer { self.clean() }
         let runner = try self.runner(stop: .seconds(3))
         let act = self.act(timeout: .minutes(10))
@@ -117,7 +117,7 @@ import Testing
         #expect(kill(pid, 0) == 0)
     }
 
-    @Test func `a command whose time is up while the link is cut is known to be gone once the link is back`()
+    @Test func `a timeout while the link is down is confirmed when the link is back`()
         async throws
     {
         defer { self.clean() }
@@ -137,7 +137,7 @@ import Testing
         #expect(await report.ending == .timedOut)
     }
 
-    @Test func `a command whose time is up while the link stays cut is in doubt`() async throws {
+    @Test func `a timeout is in doubt if the link stays down`() async throws {
         defer { self.clean() }
         let runner = try self.runner(stop: .seconds(1), slack: .seconds(1))
         try await self.connect(runner)

@@ -72,7 +72,7 @@ import Testing
         )
     }
 
-    @Test func `a page is healthy by its status, or by what it says`() async throws {
+    @Test func `an HTTP monitor checks the status or the body`() async throws {
         try await Self.withPages { node in
             let well = try await Self.observe(node, by: [Self.page("/well/${{ target.name }}")])
             #expect(well["serving"] == .bool(true) && well["health"] == .string("up"), "\(well)")
@@ -88,7 +88,7 @@ import Testing
         }
     }
 
-    @Test func `of several one that says down is enough, and is named`() async throws {
+    @Test func `one failing monitor marks the node down, and is named`() async throws {
         try await Self.withPages { node in
             let socket = NodeMonitor(name: "socket", probe: .tcp(port: "http"))
             let monitors = [socket, try Self.page("/well/here", name: "well"), try Self.page("/busy", name: "busy")]
@@ -100,7 +100,7 @@ import Testing
         }
     }
 
-    @Test func `what the node refuses is down, and what somebody else refuses says nothing of it`() async throws {
+    @Test func `a refusal by the node is down, and a refusal by a third party is unknown`() async throws {
         try await ProbeBench.withClosedPort { port in
             var node = ProbeBench.node()
             node.ports["http"] = Int(port)
@@ -123,7 +123,7 @@ import Testing
         }
     }
 
-    @Test func `who speaks TLS is up, and its certificate is for the condition`() async throws {
+    @Test func `a TLS handshake means up, and only the condition checks the certificate`() async throws {
         try await TLSProbeTests.serving { port, certificate in
             var node = ProbeBench.node()
             node.ports["tls"] = Int(port)
@@ -139,7 +139,7 @@ import Testing
         }
     }
 
-    @Test func `a command is healthy by its status, or by what it prints`() async throws {
+    @Test func `a command monitor checks the exit status or the output`() async throws {
         let server = try TestServer()
         let key = try String(contentsOf: server.file("host_ed25519.pub"), encoding: .utf8)
         var node = ProbeBench.node()

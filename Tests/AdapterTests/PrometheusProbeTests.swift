@@ -20,7 +20,7 @@ import Testing
         try await ProbeBench.look(.generic(ProbeCall(.prometheus, ["url": url, "query": query])), timeout: timeout)
     }
 
-    @Test func `a real Prometheus answers`() async throws {
+    @Test func `a real Prometheus is queried`() async throws {
         try await ProbeBench.inFolder { folder in
             let configuration = "\(folder)/prometheus.yml"
             try "scrape_configs: []\n".write(toFile: configuration, atomically: true, encoding: .utf8)
@@ -93,7 +93,7 @@ import Testing
         #"{"status":"error","errorType":"timeout","error":"query timed out"}"#,
         "{\"status\":" + String(repeating: "[", count: 100_000),
     ])
-    func `an answer of another form tells no number`(body: String) async throws {
+    func `an unexpected response gives no value`(body: String) async throws {
         let server = try ScriptedServer { connection, _ in
             while connection.request() != nil { connection.answer("200 OK", body: body) }
         }
@@ -104,7 +104,7 @@ import Testing
         #expect(!facts.problemText.isEmpty && facts.problemText.count < 700)
     }
 
-    @Test func `the query arrives as it was written, and too many series are refused`() async throws {
+    @Test func `the query is sent unchanged, and too many series are refused`() async throws {
         let entry = #"{"metric":{"a":"b"},"value":[1,"1"]}"#
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
@@ -123,7 +123,7 @@ import Testing
         #expect(facts["values"] == nil)
     }
 
-    @Test func `an endless answer ends, silence is unknown, and a refused connection is not`() async throws {
+    @Test func `an endless response is cut off, a timeout is unknown, and a refusal is definite`() async throws {
         let endless = try ScriptedServer { connection, _ in
             guard connection.request() != nil else { return }
             connection.send("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n")

@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func `a command happens once, and its end can be asked for by the next engine`() async throws {
+    @Test func `a command runs once, and the next engine can query its result`() async throws {
         let place = try Place()
         let first = try await place.engine().run(place.act(then: "exit 3"), on: nil) { _ in }
         #expect(first.ending == .exited(status: 3))
@@ -96,7 +96,7 @@ import Testing
         #expect(place.count == 1)
     }
 
-    @Test func `what never began is sealed, and cannot begin any more`() async throws {
+    @Test func `a command that never started is sealed and can no longer start`() async throws {
         let place = try Place()
         _ = try await place.engine().run(place.act("run.other.here.1.0"), on: nil) { _ in }
         guard case .notSent = try await place.engine(term: 2).inquire(place.act(), on: nil).ending else {
@@ -111,7 +111,7 @@ import Testing
         #expect(place.count == 1)
     }
 
-    @Test func `where nothing was ever started there is nothing to ask for`() async throws {
+    @Test func `an inquiry on a host that never ran a command reports not sent`() async throws {
         let place = try Place()
         let report = try await place.engine().inquire(place.act(), on: nil)
         #expect(report.ending == .notSent(reason: "no command was ever started there"))
@@ -119,7 +119,7 @@ import Testing
     }
 
     // A host whose receipts were wiped and recreated is not mistaken for one on which nothing ran.
-    @Test func `receipts that were deleted, or deleted and begun anew, leave it in doubt`() async throws {
+    @Test func `deleted or recreated receipts leave the command in doubt`() async throws {
         let place = try Place()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
@@ -137,7 +137,7 @@ import Testing
         }
     }
 
-    @Test func `an engine that a newer one has overtaken sends nothing, and does not call the unknown never`()
+    @Test func `a superseded engine sends nothing, and does not report unknown as not sent`()
         async throws
     {
         let place = try Place()
@@ -156,7 +156,7 @@ import Testing
         #expect(place.count == 1)
     }
 
-    @Test func `nothing is started where the receipts' name cannot be remembered`() async throws {
+    @Test func `nothing starts if the receipt store's incarnation cannot be persisted`() async throws {
         let place = try Place()
         let report = try await place.engine(memory: FullMemory()).run(place.act(), on: nil) { _ in }
         guard case .notSent = report.ending else {
@@ -166,7 +166,7 @@ import Testing
         #expect(place.count == 0)
     }
 
-    @Test func `a stop ends the command and says so, also when it overtakes it`() async throws {
+    @Test func `a stop ends the command and is reported, even if it arrives before the start`() async throws {
         let place = try Place()
         let runner = try place.engine()
         let act = place.act(then: "while :; do sleep 1; done")
@@ -183,14 +183,14 @@ import Testing
         #expect(place.count == 1)
     }
 
-    @Test func `a command whose time is up is ended, and known to be`() async throws {
+    @Test func `a command that times out is killed and reported as timed out`() async throws {
         let place = try Place()
         let act = place.act(then: "while :; do sleep 1; done", timeout: .seconds(4))
         let report = try await place.engine().run(act, on: nil) { _ in }
         #expect(report.ending == .timedOut)
     }
 
-    @Test func `output comes while the command runs, its last line too`() async throws {
+    @Test func `output is streamed while the command runs, including the last line`() async throws {
         let place = try Place()
         let runner = try place.engine()
         let act = place.act(then: "echo waiting; while :; do sleep 1; done")
@@ -211,8 +211,7 @@ import Testing
         #expect(await report.ending == .stopped)
     }
 
-    @Test func `a command without a receipt is ended when its time is up, and is in doubt after a crash`() async throws
-    {
+    @Test func `a command without a receipt is killed on timeout, and is in doubt after a crash`() async throws {
         let place = try Place()
         let act = place.act(then: "sleep 30", repeating: .never, timeout: Milliseconds(300))
         let late = try await place.engine().run(act, on: nil) { _ in }
@@ -231,7 +230,7 @@ import Testing
 
     // A run that starts after the receipts were wiped must not make an earlier run interpret "no receipt" as "never
     // ran".
-    @Test func `what one run learns of a host's receipts changes nothing for another`() async throws {
+    @Test func `one run's view of a host's receipts does not affect another run`() async throws {
         let place = try Place()
         let first = FakeIncarnations()
         let second = FakeIncarnations()
@@ -249,7 +248,7 @@ import Testing
         #expect(place.count == 2)
     }
 
-    @Test func `a run whose receipts were begun anew by another sends nothing more there`() async throws {
+    @Test func `a run sends nothing more to a host whose receipts another run recreated`() async throws {
         let place = try Place()
         _ = try await place.engine().run(place.act(), on: nil) { _ in }
         try FileManager.default.removeItem(atPath: place.receipts)
@@ -265,7 +264,7 @@ import Testing
         #expect(place.count == 2)
     }
 
-    @Test func `a restart of the host ends a command, so it cannot be running any more`() async throws {
+    @Test func `a command is known not to be running after a host reboot`() async throws {
         let place = try Place()
         let act = place.act(then: "while :; do sleep 1; done")
         let runner = try place.engine()
@@ -290,7 +289,7 @@ import Testing
 
     // MARK: Stopping
 
-    @Test func `a stop is tried until the command is gone, also by the engine that comes after`() async throws {
+    @Test func `a stop is retried until the command is gone, also by the next engine`() async throws {
         let place = try Place()
         let act = place.act(then: "trap '' TERM; while :; do sleep 1; done")
         let first = try place.engine()
@@ -306,7 +305,7 @@ import Testing
         #expect(place.count == 1)
     }
 
-    @Test func `a stop that the host refuses leaves the command in doubt, and says so`() async throws {
+    @Test func `a stop that the host refuses leaves the command in doubt`() async throws {
         let place = try Place()
         let act = place.act(then: "while :; do sleep 1; done")
         let old = try place.engine()
@@ -328,7 +327,7 @@ import Testing
     // MARK: Output
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
-    func `of much output no more than the act's share is kept, and it is said`(policy: RepeatPolicy) async throws {
+    func `output is truncated to the action's share and marked as truncated`(policy: RepeatPolicy) async throws {
         let place = try Place()
         var act = place.act(
             then: "i=0; while [ $i -lt 3000 ]; do echo \"line $i äöü\"; i=$((i+1)); done; echo last >&2",
@@ -348,7 +347,7 @@ import Testing
         #expect(asked.standardOutput.utf8.count <= 4_096 && asked.isOutputCut)
     }
 
-    @Test func `what a command with secrets printed is not kept on the host`() async throws {
+    @Test func `the output of a command with secrets is not kept on the host`() async throws {
         let place = try Place()
         var act = place.act(then: "echo planted; echo planted >&2; exit 3")
         act.holdsSecrets = true
@@ -364,7 +363,7 @@ import Testing
     // MARK: Local shell
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
-    func `time is kept although somebody who left the session holds the pipe`(policy: RepeatPolicy) async throws {
+    func `the timeout holds even if a detached process keeps the pipe open`(policy: RepeatPolicy) async throws {
         let place = try Place()
         let act = place.act(
             then: "setsid sh -c 'echo $$ >\(place.folder)/holder; exec sleep 60' & wait",
@@ -381,7 +380,7 @@ import Testing
         }
     }
 
-    @Test func `a command without a receipt on this machine is stopped with all its children`() async throws {
+    @Test func `a local command without a receipt is stopped with all its children`() async throws {
         let place = try Place()
         let runner = try place.engine()
         let act = place.act(then: "sh -c 'trap \"\" TERM; while :; do sleep 1; done' & wait", repeating: .never)

@@ -106,7 +106,7 @@ import Testing
     }
 
     @Test(arguments: ["zk-broker-cut-from-zookeeper", "kraft-broker2-fenced"])
-    func `a broker that the cluster has dropped is not believed`(state: String) async throws {
+    func `the metadata of a broker that the cluster has dropped is ignored`(state: String) async throws {
         let kafka = try RecordedKafka(state)
         defer { kafka.stop() }
         let facts = await self.facts([2], of: kafka.inventory)[0]

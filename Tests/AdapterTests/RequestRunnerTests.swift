@@ -57,7 +57,7 @@ import Testing
         connection.answer(status, headers: ["Connection: close"], body: body)
     }
 
-    @Test func `a request arrives as it was written, and its answer comes back`() async throws {
+    @Test func `a request is sent unchanged, and its response is returned`() async throws {
         let heard: Mutex<ScriptedConnection.Request?> = Mutex(nil)
         let report = try await Self.with { connection, _ in
             let request = connection.request()
@@ -75,8 +75,7 @@ import Testing
     }
 
     // A request that may have been processed is never reported as unsent.
-    @Test func `a connection that is cut after sending leaves it in doubt, one that is refused does not`() async throws
-    {
+    @Test func `a connection lost after sending is in doubt, and a refused one is not`() async throws {
         let cut = try await Self.with { connection, _ in
             _ = connection.request()
         } _: { runner, port in
@@ -110,7 +109,7 @@ import Testing
         await transfer.shutdown()
     }
 
-    @Test func `a request that only reads has failed when it is not answered, and is in no doubt`() async throws {
+    @Test func `an unanswered read-only request fails and is not in doubt`() async throws {
         let reports = try await Self.with { connection, number in
             _ = connection.request()
             if number == 1 { connection.waitUntilClosed() }
@@ -125,7 +124,7 @@ import Testing
         #expect(reports.1.ending == .timedOut)
     }
 
-    @Test func `a request that may be sent twice has failed when it is not answered`() async throws {
+    @Test func `an unanswered idempotent request fails`() async throws {
         let report = try await Self.with { connection, _ in
             _ = connection.request()
         } _: { runner, port in
@@ -135,7 +134,7 @@ import Testing
         #expect(!report.standardError.isEmpty)
     }
 
-    @Test func `a time-out after sending is in doubt`() async throws {
+    @Test func `a timeout after sending is in doubt`() async throws {
         let report = try await Self.with { connection, _ in
             _ = connection.request()
             connection.waitUntilClosed()
@@ -148,7 +147,7 @@ import Testing
         }
     }
 
-    @Test func `stopping ends it, and says that nobody knows`() async throws {
+    @Test func `a stopped request ends in doubt`() async throws {
         let heard = AsyncStream<Void>.makeStream()
         let report = try await Self.with { connection, _ in
             _ = connection.request()
@@ -166,7 +165,7 @@ import Testing
         }
     }
 
-    @Test func `what is stopped before it is under way is not sent again after a crash`() async throws {
+    @Test func `a request stopped before it starts is not resent after a crash`() async throws {
         let count = Mutex(0)
         let report = try await Self.with { connection, _ in
             _ = connection.request()
@@ -183,7 +182,7 @@ import Testing
         }
     }
 
-    @Test func `after a crash only what has a key or is safe is sent again`() async throws {
+    @Test func `after a crash only safe requests and those with an idempotency key are resent`() async throws {
         let count = Mutex(0)
         try await Self.with { connection, _ in
             _ = connection.request()
@@ -200,7 +199,7 @@ import Testing
         #expect(count.withLock { $0 } == 1)
     }
 
-    @Test func `a long answer is cut, and says so`() async throws {
+    @Test func `a long response is truncated and marked as truncated`() async throws {
         let report = try await Self.with { connection, _ in
             _ = connection.request()
             Self.answer(connection, String(repeating: "x", count: 100_000))

@@ -178,7 +178,7 @@ import Testing
     @Test(arguments: [
         (RunPlan.KafkaAccess.Login.Mechanism.plain, Int16(1)), (.scramSHA256, 1), (.scramSHA512, 2),
     ])
-    func `a broker that knows our password tells what others tell`(
+    func `a broker with SASL authentication gives the same facts`(
         mechanism: RunPlan.KafkaAccess.Login.Mechanism,
         version: Int16
     ) async throws {
@@ -193,7 +193,7 @@ import Testing
         }
     }
 
-    @Test func `over TLS brokers are asked only if somebody vouches for them`() async throws {
+    @Test func `brokers are probed over TLS only if their certificate is trusted`() async throws {
         try await ProbeBench.inFolder { folder in
             let certificate = try MailSink.Certificate(in: folder)
             var wish = Wish()
@@ -224,7 +224,7 @@ import Testing
         }
     }
 
-    @Test func `over TLS and with a password at once`() async throws {
+    @Test func `TLS and SASL work together`() async throws {
         try await ProbeBench.inFolder { folder in
             let certificate = try MailSink.Certificate(in: folder)
             var wish = Wish()
@@ -244,7 +244,7 @@ import Testing
     }
 
     // A rejected login yields no facts about the cluster, and a broker that does not know the password is not trusted.
-    @Test func `a wrong password, another mechanism, too few rounds and a forged broker are each told`() async throws {
+    @Test func `a wrong password, wrong mechanism, few iterations and a forged broker are reported`() async throws {
         var wish = Wish()
         wish.mechanism = "SCRAM-SHA-256"
         func problem(_ wish: Wish, _ mechanism: RunPlan.KafkaAccess.Login.Mechanism) async throws -> String {

@@ -89,12 +89,12 @@ struct SettingTests {
         )
     }
 
-    @Test func `without become it is whoever logs in, and reads nothing`() async throws {
+    @Test func `without become a command runs as the login user with empty input`() async throws {
         let report = try await self.run(self.act("id -un; cat", Action.Setting()))
         #expect(report.standardOutput == "\(self.host.login)\n")
     }
 
-    @Test func `what sudo refuses was not sent, and sudo's words say why`() async throws {
+    @Test func `a command that sudo refuses is reported as not sent, with sudo's message`() async throws {
         let touched = self.host.file("touched")
         let setting = Action.Setting(become: Become(user: self.host.forbidden))
         for repeating in [RepeatPolicy.guarded, .never] {
@@ -109,7 +109,7 @@ struct SettingTests {
         #expect(!FileManager.default.fileExists(atPath: touched))
     }
 
-    @Test func `a stop ends everything that the other user runs, and confirms it`() async throws {
+    @Test func `a stop ends all of the command's processes under sudo, and is confirmed`() async throws {
         let act = self.act("sleep 4321 & sleep 4321", Action.Setting(become: Become(user: self.host.service)))
         let engine = try self.engine()
         let inventory = try self.inventory()
@@ -120,7 +120,7 @@ struct SettingTests {
         #expect(self.host.processes(of: self.host.service, like: "4321") == 0)
     }
 
-    @Test func `a command that itself ends with a sudo's status is not taken for one that sudo refused`() async throws {
+    @Test func `a command's own exit status 1 is not mistaken for a sudo refusal`() async throws {
         let setting = Action.Setting(become: Become(user: self.host.service))
         let act = self.act("echo 'sudo: a password is required' >&2; exit 1", setting, repeating: .never)
         let report = try await self.run(act)
@@ -129,7 +129,7 @@ struct SettingTests {
     }
 
     // TERM and KILL reach the other user's processes whenever they arrive.
-    @Test func `stops come at any moment, twenty times over, and each is confirmed`() async throws {
+    @Test func `twenty stops at different moments are all confirmed`() async throws {
         let engine = try self.engine()
         let inventory = try self.inventory()
         for number in 0..<20 {
@@ -158,7 +158,7 @@ struct SettingTests {
         }
     }
 
-    @Test func `the next engine asks as the same user, and nothing is done twice`() async throws {
+    @Test func `the next engine queries as the same user, and nothing runs twice`() async throws {
         let ledger = self.host.file("\(self.host.service)/ledger")
         let act = self.act("echo done >>\(ledger); exit 7", Action.Setting(become: Become(user: self.host.service)))
         #expect(try await self.run(act).ending == .exited(status: 7))
@@ -167,7 +167,7 @@ struct SettingTests {
         #expect(try String(contentsOfFile: ledger, encoding: .utf8) == "done\n")
     }
 
-    @Test func `receipts may lie elsewhere for a user whose home takes none`() async throws {
+    @Test func `receipts can be stored elsewhere if the user's home is not writable`() async throws {
         let home = self.host.file(self.host.service)
         chmod(home, 0o500)
         chown(home, 0, 0)
@@ -185,7 +185,7 @@ struct SettingTests {
     }
 
     @Test(arguments: [RepeatPolicy.guarded, .never])
-    func `no process shows the environment in its arguments`(repeating: RepeatPolicy) async throws {
+    func `the environment does not appear in any process's arguments`(repeating: RepeatPolicy) async throws {
         let secret = "planted-\(UUID().uuidString)"
         let started = self.host.file("\(self.host.service)/started")
         let go = self.host.file("\(self.host.service)/go")

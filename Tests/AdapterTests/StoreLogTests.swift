@@ -49,7 +49,7 @@ import Testing
         try result.get()
     }
 
-    @Test func `a step that begins more effects than one append may hold is written all the same`() async throws {
+    @Test func `a step with more effects than one append holds is still written`() async throws {
         let count = 2 * JournalLimits.recordsPerAppend + 1
         let events = (1...count).map { RunEvent.began(EffectID("effect-\($0)"), at: Instant(milliseconds: Int64($0))) }
         try await Self.withStore { store in
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `without news the run keeps its state`() async throws {
+    @Test func `the run keeps its state if no new state is given`() async throws {
         try await Self.withStore { store in
             let moment = Instant(milliseconds: 5)
             try await StoreLog(store: store).append([.started(at: moment)], to: Self.run, from: 1, update: nil)
@@ -84,7 +84,7 @@ import Testing
         }
     }
 
-    @Test func `a run is written down with its first events, or not at all`() async throws {
+    @Test func `a run and its first events are written atomically`() async throws {
         try await Self.withStore { store in
             let founded = Mutex(0)
             let run: RunID = "20261121-034211-test"

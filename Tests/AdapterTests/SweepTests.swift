@@ -154,7 +154,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `the end of a run takes away what ended runs left behind more than a week ago`(overSSH: Bool) async throws {
+    func `the end of a run sweeps the receipts of runs that ended over a week ago`(overSSH: Bool) async throws {
         let place = try Place(overSSH: overSSH)
         let old = try await place.run("20260101-old")
         // The first sweep only records its time, because nothing can be old yet.
@@ -173,7 +173,7 @@ import Testing
 
     // A swept command is not repeated by an engine with a restored store or with a wrong clock.
     @Test(arguments: [true, false])
-    func `what was swept is in doubt for every later engine, and is not done again`(overSSH: Bool) async throws {
+    func `a swept command is in doubt for every later engine, and is not repeated`(overSSH: Bool) async throws {
         let place = try Place(overSSH: overSSH)
         let old = try await place.run("20260101-old")
         _ = await place.sweep(old.runner)
@@ -203,7 +203,7 @@ import Testing
         await place.store.close()
     }
 
-    @Test func `an act of six days ago whose receipt is missing is in doubt, also where nothing was swept`()
+    @Test func `a six-day-old action without a receipt is in doubt even if nothing was swept`()
         async throws
     {
         let place = try Place(overSSH: false)
@@ -234,7 +234,7 @@ import Testing
         await place.store.close()
     }
 
-    @Test func `a host that is away holds nobody up, and is looked through another time`() async throws {
+    @Test func `an unreachable host blocks nothing and is swept later`() async throws {
         let place = try Place(overSSH: true)
         let old = try await place.run("20260101-old")
         _ = await place.sweep(old.runner)

@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `a certificate that is vouched for is told with its time and its names`() async throws {
+    @Test func `a trusted certificate is reported with its expiry and names`() async throws {
         try await Self.serving { port, certificate in
             let facts = try await ProbeBench.look(Self.question(port), trusting: certificate)
             #expect(facts["answered"] == .bool(true), "\(facts)")
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `of a stranger one learns who he says he is, and that nobody vouches for him`() async throws {
+    @Test func `an untrusted certificate is reported with its subject`() async throws {
         try await Self.serving { port, certificate in
             let stranger = try await ProbeBench.look(Self.question(port))
             #expect(stranger["answered"] == .bool(true), "\(stranger)")
@@ -83,7 +83,7 @@ import Testing
         }
     }
 
-    @Test func `an older version is told, and a port of the node is asked at its host`() async throws {
+    @Test func `an older TLS version is reported, and a named port uses the node's host`() async throws {
         try await Self.serving(["-tls1_2"]) { port, certificate in
             var node = ProbeBench.node()
             node.ports["secure"] = Int(port)
@@ -93,7 +93,7 @@ import Testing
         }
     }
 
-    @Test func `a server that ends the handshake has answered, and no more is known`() async throws {
+    @Test func `an aborted handshake counts as answered, with no other facts`() async throws {
         // The two sides have no protocol version in common.
         try await Self.serving(["-tls1_1", "-cipher", "ALL:@SECLEVEL=0"]) { port, certificate in
             let facts = try await ProbeBench.look(Self.question(port), trusting: certificate)
@@ -103,7 +103,7 @@ import Testing
         }
     }
 
-    @Test func `what is no TLS is a definite answer, and what hangs up is none`() async throws {
+    @Test func `a non-TLS response is definite, and a closed connection is unknown`() async throws {
         let plain = try ScriptedServer { connection, _ in
             _ = connection.bytes(5)
             connection.send("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n")
@@ -120,7 +120,7 @@ import Testing
         #expect(nothing["answered"] == nil && !nothing.problemText.isEmpty, "\(nothing)")
     }
 
-    @Test func `silence is unknown, and a refused connection is not`() async throws {
+    @Test func `a timeout is unknown, and a refused connection is definite`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }
         let nothing = try await ProbeBench.look(Self.question(silent.port), timeout: Milliseconds(300))
@@ -134,12 +134,12 @@ import Testing
     }
 
     @Test(arguments: ["", "127.0.0.1", "127.0.0.1:0", "a b:1", "a/b:1", "2001:db8::1:443", "a:+1", "user@a:1"])
-    func `an address that is none is not asked`(address: String) async throws {
+    func `an invalid address is not probed`(address: String) async throws {
         let facts = try await ProbeBench.look(.generic(ProbeCall(.tls, ["address": address])))
         #expect(facts["answered"] == nil && facts.problemText.contains("not a host and port"), "\(facts)")
     }
 
-    @Test func `days left are whole days, and below zero when it is over`() {
+    @Test func `days left are whole days, and negative after expiry`() {
         var peer = TLSHandshake.Peer()
         func left(_ seconds: Int64) -> Fact? {
             peer.notAfter = 1_000_000 + seconds

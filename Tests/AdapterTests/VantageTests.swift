@@ -15,7 +15,7 @@ import Testing
 
 /// Tests nodes that do not answer the daemon, and are probed from a vantage host over a real sshd.
 @Suite struct VantageTests {
-    @Test func `who takes connections and does not answer stays unknown, and nobody else is asked`() async throws {
+    @Test func `a node that accepts connections but does not respond stays unknown`() async throws {
         let silent = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { silent.stop() }
         var node = ProbeBench.node()

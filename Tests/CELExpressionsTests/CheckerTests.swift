@@ -98,14 +98,14 @@ struct Mistake: Sendable, CustomTestStringConvertible {
     ]
 
     @Test(arguments: types)
-    func `an expression has its type`(row: Row) throws {
+    func `the type of an expression is inferred`(row: Row) throws {
         let expression = try #require(CELExpression.parse(row.text).0)
         let (type, problems) = expression.check(in: Sample.environment)
         #expect(problems.isEmpty)
         #expect(type.description == row.expected)
     }
 
-    @Test func `a zone by name passes where the host has zones`() throws {
+    @Test func `a named time zone is accepted if the host provides zones`() throws {
         let expression = try #require(CELExpression.parse("now.getHours('Europe/Berlin') < 8").0)
         var environment = Sample.environment
         environment.hasNamedZones = true
@@ -309,7 +309,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
     ]
 
     @Test(arguments: mistakes)
-    func `a mistake is reported once, at its place, with its cure`(mistake: Mistake) throws {
+    func `an error is reported once, with its position and fix`(mistake: Mistake) throws {
         let expression = try #require(CELExpression.parse(mistake.text).0)
         let (_, problems) = expression.check(in: Sample.environment)
         #expect(problems.count == 1)
@@ -319,20 +319,20 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         #expect(slice(mistake.text, problem.range) == mistake.enclosed)
     }
 
-    @Test func `a mistake does not spread to what surrounds it`() throws {
+    @Test func `an error does not cascade to the enclosing expression`() throws {
         let text = "ensembel.filter(n, n.servng && n.zxid + 'a' > 2).map(m, m.x).sum() + 'b' == quorum(ensembel)"
         let (_, problems) = try #require(CELExpression.parse(text).0).check(in: Sample.environment)
         #expect(problems.map { slice(text, $0.range) } == ["ensembel", "ensembel"])
     }
 
-    @Test func `two mistakes are two problems in the order of the text`() throws {
+    @Test func `two errors are reported in source order`() throws {
         let text = "ensemble.exists(n, n.servng) || count + text == 1"
         let (type, problems) = try #require(CELExpression.parse(text).0).check(in: Sample.environment)
         #expect(problems.map { slice(text, $0.range) } == ["servng", "count + text"])
         #expect(type == .bool)
     }
 
-    @Test func `the type of the whole can be demanded`() throws {
+    @Test func `an expected result type can be enforced`() throws {
         let text = "size(ensemble)"
         let expression = try #require(CELExpression.parse(text).0)
         #expect(expression.check(in: Sample.environment, expecting: .int).1.isEmpty)
@@ -346,7 +346,7 @@ struct Mistake: Sendable, CustomTestStringConvertible {
         #expect(broken.check(in: Sample.environment, expecting: .bool).1.count == 1)
     }
 
-    @Test func `a dotted name is a variable before it is a field`() throws {
+    @Test func `a dotted name resolves to a variable before a field`() throws {
         var environment = Sample.environment
         environment.variables["node.size"] = .int
         let expression = try #require(CELExpression.parse("node.size + 1").0)

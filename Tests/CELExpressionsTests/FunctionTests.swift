@@ -203,12 +203,12 @@ import Testing
     }
 
     @Test(arguments: strings)
-    func `texts are sequences of code points`(row: Row) {
+    func `strings are sequences of code points`(row: Row) {
         #expect(outcome(row.text) == row.expected)
     }
 
     @Test(arguments: lists)
-    func `lists and numbers have their functions`(row: Row) {
+    func `list and number functions are evaluated`(row: Row) {
         #expect(outcome(row.text) == row.expected)
     }
 }
@@ -295,7 +295,7 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `moments and spans follow the calendar`(row: Row) {
+    func `timestamps and durations follow the calendar`(row: Row) {
         #expect(outcome(row.text, Sample.variables) == row.expected)
     }
 
@@ -307,7 +307,7 @@ import Testing
         Row("timestamp(0).getHours('UTC')", "0"),
         Row("timestamp(0).getHours('Lab/Winter')", "error: invalidArgument"),
     ])
-    func `zones by name are those of the host`(row: Row) {
+    func `named time zones come from the host`(row: Row) {
         let host = CELHostFunctions.none.with { zone, moment in
             zone == "Lab/Summer" ? (moment < 1_000 ? -3_601 : 7_200) : nil
         }
@@ -320,13 +320,13 @@ import Testing
         (1_500_000, "1.5ms"), (-90_500_000_000, "-1m30.5s"), (999, "999ns"), (1_001, "1.001us"),
         (Int64.min, "-2562047h47m16.854775808s"),
     ])
-    func `a duration is written the way it is read`(nanoseconds: Int64, text: String) {
+    func `a duration round-trips through text`(nanoseconds: Int64, text: String) {
         let duration = CELDuration(nanoseconds: nanoseconds)
         #expect(duration.text == text)
         #expect(CELDuration(parsing: text) == duration)
     }
 
-    @Test func `the calendar agrees with itself over four hundred years`() throws {
+    @Test func `timestamps round-trip over four hundred years`() throws {
         var seconds: Int64 = -62_135_596_800
         while seconds < 253_402_300_799 {
             let moment = try #require(CELTimestamp(seconds: seconds, nanoseconds: 5_000_000))

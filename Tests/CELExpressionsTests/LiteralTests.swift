@@ -80,7 +80,7 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `a literal has its value`(row: Row) {
+    func `literals evaluate to their values`(row: Row) {
         #expect(outcome(row.text) == row.expected)
     }
 
@@ -107,7 +107,7 @@ import Testing
         ("a → b", "unexpected '→'", "→"),
         ("a.`b", "'`b' is not a quoted name", "`b"),
     ])
-    func `a malformed token is reported at its place`(text: String, message: String, enclosed: String) throws {
+    func `a malformed token is reported at its position`(text: String, message: String, enclosed: String) throws {
         let (expression, problems) = CELExpression.parse(text)
         #expect(expression == nil)
         let problem = try #require(problems.first)
@@ -115,7 +115,7 @@ import Testing
         #expect(slice(text, problem.range) == enclosed)
     }
 
-    @Test func `a unit behind a number is answered with a duration`() {
+    @Test func `a number with a unit suggests a duration`() {
         #expect(CELExpression.parse("30s").1.first?.help == "write duration('30s')")
         #expect(CELExpression.parse("30x").1.first?.help == "write only digits, or a name that begins with a letter")
     }

@@ -97,11 +97,11 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `unknown travels through everything it does not decide`(row: Row) {
+    func `unknown propagates unless the result is determined without it`(row: Row) {
         #expect(outcome(row.text, Sample.variables, hostFunctions: Sample.hostFunctions) == row.expected)
     }
 
-    @Test func `reasons are sorted, without repetition and bounded`() {
+    @Test func `reasons are sorted, deduplicated and bounded`() {
         let many = CELUnknown((0..<20).map { "reason \($0 % 12 + 10)" })
         #expect(many.reasons == (10..<18).map { "reason \($0)" })
         #expect(many.isTruncated)
@@ -111,7 +111,7 @@ import Testing
         #expect(!CELUnknown(["a", "a"]).isTruncated)
     }
 
-    @Test func `reasons that are merged one by one are those of all together, in any order`() {
+    @Test func `merging reasons is independent of order`() {
         let reasons = (0..<12).map { "reason \($0 + 10)" }
         for start in reasons.indices {
             for count in 1...reasons.count {

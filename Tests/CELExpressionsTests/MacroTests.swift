@@ -56,7 +56,7 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `a macro walks over its elements`(row: Row) {
+    func `a macro iterates over its elements`(row: Row) {
         #expect(outcome(row.text, Sample.variables) == row.expected)
     }
 
@@ -65,7 +65,7 @@ import Testing
         #expect(outcome(pairs) == #"["b", "d", "a", "c"]"#)
     }
 
-    @Test func `the elements of a map are its keys in one order everywhere`() {
+    @Test func `map keys are iterated in a deterministic order`() {
         #expect(outcome("{'c': 1, 'a': 2, 'b': 3}.map(k, k)") == #"["a", "b", "c"]"#)
     }
 
@@ -202,7 +202,7 @@ import Testing
     ]
 
     @Test(arguments: rows)
-    func `an interval is compared and calculated by its ends`(row: Row) {
+    func `comparison and arithmetic on an interval use its bounds`(row: Row) {
         #expect(outcome(row.text, Self.variables) == row.expected)
     }
 }

@@ -206,7 +206,7 @@ import Testing
         ("math.greatest(1, 2)", "(math.greatest 1 2)"),
         ("{a: b, c: d}", "(map a b c d)"),
     ])
-    func `operators bind as the grammar says`(text: String, outline: String) {
+    func `operator precedence follows the grammar`(text: String, outline: String) {
         #expect(CELExpression.parse(text).0?.root.outline ?? "problem" == outline)
     }
 }

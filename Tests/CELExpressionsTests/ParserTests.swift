@@ -94,7 +94,7 @@ import Testing
         #expect(slice(mistake.text, problem.range) == mistake.enclosed)
     }
 
-    @Test func `several mistakes are found in one pass`() {
+    @Test func `several errors are found in one pass`() {
         let text = #"(a + ) && [1, 'x\q'] == b.filter(x) || c = for"#
         let problems = CELExpression.parse(text).1
         #expect(problems.map { slice(text, $0.range) } == [")", #"\q"#, "filter", "="])
@@ -113,7 +113,7 @@ import Testing
         ("a || b || has(c.d)", ["a || b || has(c.d)", "a", "b", "has(c.d)", "c"]),
         ("!a && !b", ["!a && !b", "!a", "a", "!b", "b"]),
     ])
-    func `every node knows its characters`(text: String, expected: [String]) {
+    func `every node has its source range`(text: String, expected: [String]) {
         var found: [String] = []
         func visit(_ node: CELNode) {
             found.append(slice(text, node.range) ?? "")
@@ -132,7 +132,7 @@ import Testing
         ("1 + int('x')", "int('x')"), ("true && 1 + 'a' == 2", "1 + 'a'"), ("[1].map(x, x / 0)", "x / 0"),
         ("[0].filter(x, x)", "x"), ("frobnicate(1)", "frobnicate"), ("{1: 1, 1: 2}", "{1: 1, 1: 2}"),
     ])
-    func `an error of evaluation knows its place`(text: String, enclosed: String) throws {
+    func `an evaluation error has its source range`(text: String, enclosed: String) throws {
         let record = CELRecord("thing", fields: [.init("b", .int(1))])
         let error = try #require(failure(text, ["a": .record(record)]))
         #expect(slice(text, error.range) == enclosed)
@@ -170,14 +170,14 @@ import Testing
         Repetition(piece: "{1:", count: 20_000),
         Repetition(piece: ".map(x,x", count: 8_000, head: "a"),
     ])
-    func `deep nesting is refused and not a crash`(nest: Repetition) {
+    func `deep nesting is refused without a crash`(nest: Repetition) {
         let (expression, problems) = CELExpression.parse(nest.text)
         #expect(expression == nil)
         #expect(problems.contains { $0.kind == .limit && $0.message.contains("nested") })
         #expect(problems.count <= CELLimits.problems)
     }
 
-    @Test func `the nesting that is allowed can be evaluated`() {
+    @Test func `the maximum allowed nesting can be evaluated`() {
         let brackets = String(repeating: "(", count: 190) + "1" + String(repeating: ")", count: 190)
         #expect(outcome(brackets) == "1")
         #expect(outcome("1" + String(repeating: " + 1", count: 190)) == "191")
@@ -198,7 +198,7 @@ import Testing
 
     // No input crashes the lexer, parser or checker, and every range lies within the input. The test generates 3,000
     // deterministic inputs from fragments and bytes, plus some long ones.
-    @Test func `garbage gives problems and nothing else`() {
+    @Test func `random input gives problems and never crashes`() {
         var state: UInt64 = 0x9e37_79b9_7f4a_7c15
         func next(below bound: Int) -> Int {
             state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
@@ -255,11 +255,11 @@ import Testing
     ]
 
     @Test(arguments: bombs)
-    func `an evaluation that costs too much is given up`(row: Row) {
+    func `an evaluation over the cost limit is aborted`(row: Row) {
         #expect(outcome(row.text) == row.expected)
     }
 
-    @Test func `the cost limit is the caller's`() throws {
+    @Test func `the caller sets the cost limit`() throws {
         let expression = try #require(CELExpression.parse("1 + 2 + 3").0)
         #expect(try expression.evaluate(CELActivation(), costLimit: 5) == .int(6))
         do {

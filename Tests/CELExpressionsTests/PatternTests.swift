@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test(arguments: notFound)
-    func `a pattern is not found where it is not`(pattern: String, text: String) {
+    func `a pattern does not match other text`(pattern: String, text: String) {
         #expect(outcome("t.matches(p)", ["p": .string(pattern), "t": .string(text)]) == "false")
     }
 
@@ -59,7 +59,7 @@ import Testing
     ]
 
     @Test(arguments: mistakes)
-    func `a constant pattern that is none is found by the checker, at its column`(
+    func `the checker reports an invalid constant pattern at its column`(
         pattern: String,
         mistake: String,
         message: String
@@ -77,7 +77,7 @@ import Testing
         #expect(outcome(text, Sample.variables) == "error: invalidArgument")
     }
 
-    @Test func `a pattern in a raw literal has its column too`() throws {
+    @Test func `an error in a raw pattern literal has its column`() throws {
         let text = #"text.matches(r"""ab\d(""")"#
         let problem = try #require(CELExpression.parse(text).0?.check(in: Sample.environment).1.first)
         #expect(problem.range == 21..<22)
@@ -88,12 +88,12 @@ import Testing
     @Test(arguments: [
         "(a+)+$", "(a|a)*b", "(a|aa)+$", "(?:a?){30}a{30}b", "(.*)(.*)(.*)(.*)x", "([a-z]+)*[0-9]",
     ])
-    func `no pattern takes more than its share`(pattern: String) {
+    func `no pattern causes catastrophic backtracking`(pattern: String) {
         let text = String(repeating: "a", count: 2_000) + "!"
         #expect(outcome("t.matches(p)", ["t": .string(text), "p": .string(pattern)]) == "false")
     }
 
-    @Test func `patterns that multiply are refused, and long searches are given up`() {
+    @Test func `oversized patterns are refused, and long searches are aborted`() {
         #expect(outcome("'a'.matches('((a{100}){100}){100}')") == "error: invalidArgument")
         #expect(
             outcome("'a'.matches(p)", ["p": .string(String(repeating: "a", count: 5_000))]) == "error: invalidArgument"
@@ -106,7 +106,7 @@ import Testing
         )
     }
 
-    @Test func `what is not known is not searched`() {
+    @Test func `matching an unknown value gives unknown`() {
         #expect(outcome("u.matches('a')", Sample.variables).hasPrefix("unknown"))
         #expect(outcome("'a'.matches(u)", Sample.variables).hasPrefix("unknown"))
         #expect(outcome("matches(1, 'a')") == "error: noMatchingOverload")

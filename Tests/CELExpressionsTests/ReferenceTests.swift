@@ -22,7 +22,7 @@ import Testing
         #expect(expression.referencedPaths.map { $0.path.joined(separator: ".") } == expected)
     }
 
-    @Test func `every component has its place`() throws {
+    @Test func `every path component has its source range`() throws {
         let text = "1 + steps['look'].results.size()"
         let reference = try #require(CELExpression.parse(text).0?.referencedPaths.first)
         #expect(reference.root == "steps")
@@ -66,7 +66,7 @@ import Testing
         ("ö ${{ b + }}", "+", "the expression ends too early"), ("${{ }}", " ", "the expression is empty"),
         ("${{ {'a': 1 }} x", "{", "'{' is never closed"),
     ])
-    func `a problem has its place in the template`(text: String, enclosed: String, message: String) throws {
+    func `a problem has its position in the template`(text: String, enclosed: String, message: String) throws {
         let (template, problems) = CELTemplate.parse(text)
         #expect(template == nil)
         let problem = try #require(problems.first)
@@ -86,7 +86,7 @@ import Testing
         #expect(problems.map(\.help) == ["did you mean 'name'?", "did you mean 'count'?"])
     }
 
-    @Test func `parts know where they are`() throws {
+    @Test func `template parts have their source ranges`() throws {
         let text = "ö ${{ one }} $${{"
         let template = try #require(CELTemplate.parse(text).0)
         #expect(template.parts.count == 3)
@@ -100,7 +100,7 @@ import Testing
         #expect(CELTemplate.parse("").0?.soleLiteral == "")
     }
 
-    @Test func `a text with something unknown in it is unknown`() throws {
+    @Test func `a template with an unknown value is unknown`() throws {
         let template = try #require(CELTemplate.parse("${{ one }} ${{ u }} ${{ v }}").0)
         let value = try template.evaluate(CELActivation(Sample.variables))
         #expect(
@@ -122,7 +122,7 @@ import Testing
 }
 
 @Suite struct ValueTests {
-    @Test func `a node is itself at two moments, for an expression but not for Swift`() {
+    @Test func `two snapshots of a node are equal in CEL but not in Swift`() {
         let before = Sample.node("zk1", zxid: .int(1))
         let after = Sample.node("zk1", zxid: .int(2))
         #expect(before.equals(after) == .bool(true))
@@ -160,7 +160,7 @@ import Testing
         }
     }
 
-    @Test func `a record whose fields are worked out when they are asked for is like any other`() {
+    @Test func `a lazy record behaves like any other`() {
         let worked = CELRecord("lengths", source: Lengths())
         let written = CELRecord("lengths", fields: [.init("two", .int(3)), .init("three", .int(5))])
         #expect(worked == written && worked.hashValue == written.hashValue)
@@ -202,12 +202,12 @@ import Testing
         (.list([.init(.int(1), isDefinite: true)], unknown: CELUnknown("x")), "[1]", "[1]"),
         (.list([.init(.int(1), isDefinite: false)], unknown: CELUnknown("x")), "[1?]", "[1?]"),
     ])
-    func `a value has a text for people and one for programmers`(value: CELValue, text: String, cel: String) {
+    func `a value has a display text and a CEL literal`(value: CELValue, text: String, cel: String) {
         #expect(value.text == text)
         #expect(value.cel == cel)
     }
 
-    @Test func `a value nested without end is cut`() {
+    @Test func `a deeply nested value is truncated`() {
         var value = CELValue.int(1)
         for _ in 0..<100 {
             value = .list([value])
@@ -216,7 +216,7 @@ import Testing
         #expect(value.cel.utf8.count < 100)
     }
 
-    @Test func `an activation hides outer names by inner ones`() throws {
+    @Test func `inner names shadow outer names in an activation`() throws {
         let outer = CELActivation(["node": .int(1), "other": .int(10)])
         let inner = outer.adding("node", .int(2))
         let expression = try #require(CELExpression.parse("node + other").0)

@@ -16,11 +16,11 @@ import Testing
     ]
 
     @Test(arguments: sections.flatMap(\.rows))
-    func `the specification is kept`(row: Row) {
+    func `evaluation conforms to the specification`(row: Row) {
         #expect(outcome(row.text) == row.expected)
     }
 
-    @Test func `no section is empty, and no case is there twice`() {
+    @Test func `no section is empty, and no case is duplicated`() {
         for (name, rows) in Self.sections {
             #expect(rows.count >= 8, "\(name)")
         }

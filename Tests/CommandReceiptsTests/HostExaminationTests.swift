@@ -15,7 +15,7 @@ import Testing
         return examination.answer(Array(lines.joined(separator: "\n").utf8))
     }
 
-    @Test func `lines with the nonce are read, and nothing else is`() throws {
+    @Test func `only lines with the nonce are parsed`() throws {
         let portrait = try #require(
             try self.portrait(
                 "Welcome to zk1",
@@ -37,17 +37,17 @@ import Testing
         #expect(portrait.refusal == nil)
     }
 
-    @Test func `a refusal is the one that a command would get`() throws {
+    @Test func `the inspection reports the same refusal as a command`() throws {
         let portrait = try self.portrait("\(Self.nonce) hello 1", "\(Self.nonce) answer refused shell /usr/bin/fish")
         #expect(portrait?.refusal == .unsupportedShell("/usr/bin/fish"))
     }
 
-    @Test func `without our greeting the program did not run there`() throws {
+    @Test func `output without the greeting gives no report`() throws {
         #expect(try self.portrait("This account is not available.") == nil)
         #expect(try self.portrait("\(Self.nonce) writable yes") == nil)
     }
 
-    @Test func `what is garbled is unknown and not guessed`() throws {
+    @Test func `garbled values are unknown`() throws {
         let portrait = try self.portrait(
             "\(Self.nonce) hello 1",
             "\(Self.nonce) time soon",
@@ -57,7 +57,7 @@ import Testing
         #expect(portrait?.secondsSinceEpoch == nil && portrait?.freeKibibytes == nil)
     }
 
-    @Test func `the program writes nothing but its answer`() throws {
+    @Test func `the inspection program writes only its response`() throws {
         let script = HostInspection(store: try ReceiptStore(), nonce: Self.nonce).script
         let text = String(decoding: script.standardInput, as: UTF8.self)
         for word in ["mkdir", "rm ", "ln ", "sync", "touch", "chmod"] {

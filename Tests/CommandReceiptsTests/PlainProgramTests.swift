@@ -69,7 +69,7 @@ import Testing
         #expect(try self.run(program, on: TargetHost(shell)).answer == .exited(status: 0))
     }
 
-    @Test func `a command does not start while the previous session lives`() throws {
+    @Test func `a command does not start while the previous session is alive`() throws {
         let host = try TargetHost()
         let go = try host.fifo("go")
         var next = self.program("true")

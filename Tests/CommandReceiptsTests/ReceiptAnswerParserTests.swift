@@ -23,7 +23,7 @@ import Testing
         return parser.finish(exitStatus: exitStatus)
     }
 
-    @Test func `a whole answer is read, and the streams are told apart`() throws {
+    @Test func `a complete response is parsed, and the streams are separated`() throws {
         let report = self.parse(Self.whole)
         #expect(report.answer == .done(ReceiptEnding(status: 3, cause: .exited)))
         #expect(report.standardOutput.head == Array("a\n0123456789abcdef\n\nb".utf8))
@@ -32,7 +32,7 @@ import Testing
         #expect(report.store?.arrival == HostMoment(boot: "boot-1", sinceBoot: .milliseconds(123_450)))
     }
 
-    @Test func `it makes no difference where the bytes are cut`() {
+    @Test func `parsing is independent of chunk boundaries`() {
         let expected = self.parse(Self.whole)
         for size in 1...40 {
             var parser = ReceiptAnswerParser(nonce: Self.nonce)
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that broke off anywhere is in doubt`() {
+    @Test func `a truncated response is in doubt`() {
         let hello = Self.frames(["motd\n", "@hello 1\n"]).count
         for length in 0..<Self.whole.count {
             let report = self.parse(Array(Self.whole.prefix(length)), exitStatus: nil)
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test func `a shell that ended in order without our greeting ran nothing of ours`() {
+    @Test func `a shell that exits cleanly without the greeting is unsupported`() {
         let report = self.parse(Array("This account is not available.\n".utf8), exitStatus: 1)
         #expect(report.answer == .refused(.unsupportedShell("This account is not available.")))
         #expect(self.parse([], exitStatus: 127).answer == .refused(.unsupportedShell("no output, exit status 127")))
@@ -101,7 +101,7 @@ import Testing
         ("answer doubt torn", .doubt(.damaged)), ("answer doubt swept", .doubt(.maybeSwept)),
         ("answer swept 2 5", .swept(removed: 2, kept: 5)), ("answer stored", .stored(runs: [])),
     ])
-    func `every answer has its line`(line: String, answer: ReceiptAnswer) {
+    func `every kind of response line is parsed`(line: String, answer: ReceiptAnswer) {
         #expect(self.parse(Self.frames(["@hello 1\n", "@\(line)\n"])).answer == answer)
     }
 
@@ -110,7 +110,7 @@ import Testing
         "answer refused", "answer refused term x", "answer doubt", "answer swept 1", "answer maybe", "hello 2", "store",
         "store a b", "store XYZ b 1", "gap both", "", "out of order",
     ])
-    func `a line that is not ours is doubt, never a guess`(line: String) {
+    func `an unrecognized line results in doubt`(line: String) {
         let report = self.parse(Self.frames(["@hello 1\n", "@\(line)\n", "@answer done 0 exited\n"]))
         if line == "out of order" {
             // Extra words after a known one are reserved for later versions.
@@ -123,14 +123,14 @@ import Testing
         }
     }
 
-    @Test func `an answer before the greeting is not believed`() {
+    @Test func `a response before the greeting is rejected`() {
         guard case .doubt(.unreadable) = self.parse(Self.frames(["@answer done 0 exited\n"])).answer else {
             Issue.record("believed")
             return
         }
     }
 
-    @Test func `nothing a host sends makes the parser keep more than its limit`() {
+    @Test func `the parser's memory stays within its limit for any input`() {
         var parser = ReceiptAnswerParser(nonce: Self.nonce, outputLimit: 10)
         _ = parser.consume(Self.frames(["@hello 1\n", "@out\n"]))
         _ = parser.consume(Array(repeating: 65, count: 1_000_000))
@@ -148,7 +148,7 @@ import Testing
         )
     }
 
-    @Test func `a stream that begins anew is forgotten`() {
+    @Test func `a restarted stream discards the earlier output`() {
         let report = self.parse(
             Self.frames([
                 "@hello 1\n", "@out\n", "wrong", "@restart out\n", "@out\n", "right", "@answer done 0 exited\n",
@@ -157,7 +157,7 @@ import Testing
         #expect(report.standardOutput == ReceiptOutput(head: Array("right".utf8)))
     }
 
-    @Test func `a line without end is not waited for`() {
+    @Test func `an overlong line is rejected`() {
         var parser = ReceiptAnswerParser(nonce: Self.nonce)
         _ = parser.consume(Self.frames(["@hello 1\n", "@"]) + Array(repeating: 65, count: 10_000))
         #expect(parser.finish(exitStatus: 0).answer == .doubt(.unreadable("a line is too long")))

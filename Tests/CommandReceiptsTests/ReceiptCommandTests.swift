@@ -24,20 +24,20 @@ import Testing
     }
 
     @Test(arguments: ["run-1.step", "a", "A_b.c-9", String(repeating: "x", count: 120)])
-    func `names that can be folders are taken`(name: String) throws {
+    func `valid directory names are accepted as receipt ids`(name: String) throws {
         #expect(try ReceiptID(name).text == name)
     }
 
     @Test(arguments: ["", ".", "..", ".terms", "-n", "a/b", "a b", "é", "a\n", String(repeating: "x", count: 121)])
-    func `names that could mean something else are refused`(name: String) {
+    func `ambiguous receipt ids are refused`(name: String) {
         #expect(throws: ReceiptError.self) { try ReceiptID(name) }
     }
 
-    @Test func `a sound command is taken`() throws {
+    @Test func `a valid command is accepted`() throws {
         #expect(try self.code { _ in } == nil)
     }
 
-    @Test func `what no kernel or shell could pass on is refused, and the place is named`() throws {
+    @Test func `values that cannot be passed to a process are refused with their location`() throws {
         #expect(try self.code { $0.words = [] } == .malformedName)
         #expect(try self.code { $0.words = [""] } == .malformedName)
         #expect(try self.code { $0.words = ["-rf"] } == .malformedName)
@@ -52,18 +52,18 @@ import Testing
     }
 
     @Test(arguments: ["", "1A", "A-B", "A=B", "é", "A B"])
-    func `names that are no variables are refused`(name: String) throws {
+    func `invalid variable names are refused`(name: String) throws {
         #expect(
             try self.code { $0.environment = [ReceiptCommand.Variable(name: name, value: "")] } == .malformedName
         )
     }
 
     @Test(arguments: ["PPID", "UID", "RANDOM", "IFS", "SELFHEAL_RUN", "h_e", "_"])
-    func `names that a shell gives a meaning are refused`(name: String) throws {
+    func `variable names that the shell reserves are refused`(name: String) throws {
         #expect(try self.code { $0.environment = [ReceiptCommand.Variable(name: name, value: "")] } == .ownedByShell)
     }
 
-    @Test func `bounds are bounds`() throws {
+    @Test func `out-of-range values are refused`() throws {
         #expect(try self.code { $0.budget = .seconds(31 * 86_400) } == .outOfRange)
         #expect(try self.code { $0.grace = .seconds(-1) } == .outOfRange)
         #expect(try self.code { $0.outputLimit = -1 } == .outOfRange)
@@ -71,18 +71,18 @@ import Testing
     }
 
     @Test(arguments: ["", "/", "..", "a/../b", "~/x", "-x"])
-    func `folders that lead elsewhere are refused`(folder: String) {
+    func `unsafe receipt directories are refused`(folder: String) {
         #expect(throws: ReceiptError.self) { try ReceiptStore(folder: folder) }
     }
 
     @Test(arguments: ["", "short", "with space 0123456", "0123456789abcde\n"])
-    func `a nonce that could be guessed or misread is refused`(nonce: String) {
+    func `a guessable or ambiguous nonce is refused`(nonce: String) {
         #expect(throws: ReceiptError.self) {
             try ReceiptWrapper(store: ReceiptStore(), term: 1, nonce: nonce, incarnation: nil)
         }
     }
 
-    @Test func `a term beyond what a shell compares is refused`() {
+    @Test func `a term too large for shell arithmetic is refused`() {
         #expect(throws: ReceiptError.self) {
             try ReceiptWrapper(store: ReceiptStore(), term: 1 << 63, nonce: "0123456789abcdef", incarnation: nil)
         }

@@ -8,7 +8,7 @@ import Testing
 
 /// Tests hosts whose disk cannot store a receipt.
 @Suite struct ReceiptDiskTests {
-    @Test func `a folder that cannot be made is refused, with the system's reason`() throws {
+    @Test func `a directory that cannot be created is refused with the system's error`() throws {
         let host = try TargetHost()
         try "in the way".write(toFile: host.file(".selfheal"), atomically: true, encoding: .utf8)
         let wrapper = try host.wrapper()
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"))
-    func `a disk with room for part of a receipt refuses the command, and leaves no doubt`() throws {
+    func `a disk with room for only part of a receipt refuses the command without doubt`() throws {
         let host = try TargetHost()
         let volume = try Volume(host)
         let wrapper = try host.wrapper(store: ReceiptStore(folder: volume.path + "/effects"))
@@ -39,7 +39,7 @@ import Testing
     // A command does not run without space for its receipt, and a running command still gets its status recorded. The
     // test fills a one-megabyte file system completely.
     @Test(.enabled(if: Volume.isPossible, "needs root, to mount"), arguments: HostShell.installed)
-    func `on a full disk nothing starts, and what had started is recorded`(shell: HostShell) throws {
+    func `on a full disk nothing starts, and running commands are still recorded`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let volume = try Volume(host)
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))

@@ -9,7 +9,7 @@ import Testing
 /// Tests the requests that a host refuses, and the cases in which it reports an unknown outcome.
 @Suite struct ReceiptFenceTests {
     @Test(arguments: HostShell.installed)
-    func `an older term is refused by every verb, a newer one is taken up`(shell: HostShell) throws {
+    func `every operation refuses an older term and adopts a newer one`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let old = try host.opened(term: 4)
         #expect(try host.start(ReceiptOnceTests.ledger(host, "one"), old).answer == ReceiptOnceTests.fine)
@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `terms are compared as numbers, and asking alone raises them`(shell: HostShell) throws {
+    func `terms are compared numerically, and a query also raises the term`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let nine = try host.opened(term: 9)
         let ten = try host.wrapper(term: 10, incarnation: nine.incarnation)
@@ -38,7 +38,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `two engines that race are told apart after the claim`(shell: HostShell) throws {
+    func `a race between two engines is detected after the claim`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened(term: 1)
         let command = try ReceiptOnceTests.ledger(host, "race")
@@ -75,7 +75,7 @@ import Testing
         #expect(host.lines("ledger").isEmpty)
     }
 
-    @Test func `a deadline on the host's clock covers the way to the host`() throws {
+    @Test func `a deadline on the host's clock includes the transit time`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let arrival = try #require(try host.send(wrapper.open(), wrapper).store).arrival
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `what was asked for and sealed can no longer start`(shell: HostShell) throws {
+    func `a command sealed by a query can no longer start`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "sealed")
@@ -125,7 +125,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `claims that were never followed up are void, not in doubt`(shell: HostShell) throws {
+    func `abandoned claims are void, not in doubt`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         for (name, fault) in [("bare", "h_claim() {\nmkdir \"$h_e\"; exit\n"), ("claimed", "h_claim() {\n")] {
@@ -146,7 +146,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `after another boot there is doubt, whatever the receipt says`(shell: HostShell) throws {
+    func `after a reboot a command is in doubt regardless of its receipt`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "rebooted", then: "exit 3")
@@ -163,7 +163,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a lost store is noticed, even when another has taken its place`(shell: HostShell) throws {
+    func `a lost receipt store is detected even if it was replaced`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "lost")
@@ -178,7 +178,7 @@ import Testing
         #expect(host.lines("ledger") == ["lost"])
     }
 
-    @Test func `a receipt that vanishes while the command runs is never read as never`() throws {
+    @Test func `a receipt that vanishes during the command is in doubt`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
@@ -200,7 +200,7 @@ import Testing
     }
 
     @Test(arguments: ["/usr/bin/fish", "/usr/bin/tcsh"])
-    func `a login shell that is no POSIX shell is refused by name`(login: String) throws {
+    func `a non-POSIX login shell is refused by name`(login: String) throws {
         let host = try TargetHost()
         let wrapper = try host.wrapper()
         let report = try host.send(wrapper.open(), wrapper, login: login)
@@ -211,13 +211,13 @@ import Testing
     @Test(
         arguments: ["/bin/zsh", "/bin/mksh", "/bin/bash"].filter { FileManager.default.isExecutableFile(atPath: $0) }
     )
-    func `other POSIX login shells pass our line on`(login: String) throws {
+    func `other POSIX login shells work`(login: String) throws {
         let host = try TargetHost()
         let wrapper = try host.wrapper()
         #expect(try host.send(wrapper.open(), wrapper, login: login).answer == .opened)
     }
 
-    @Test func `an account that may not log in is refused with what it said`() throws {
+    @Test func `an account that may not log in is refused with its message`() throws {
         let host = try TargetHost()
         let wrapper = try host.wrapper()
         let report = try host.send(wrapper.open(), wrapper, login: "/usr/sbin/nologin")
@@ -228,7 +228,7 @@ import Testing
         #expect(said.contains("not available"))
     }
 
-    @Test func `who runs on this machine may have any shell`() throws {
+    @Test func `local commands work with any login shell`() throws {
         let host = try TargetHost()
         let store = try ReceiptStore(folder: host.file("own store"), access: .direct)
         let wrapper = try host.wrapper(store: store)
@@ -236,7 +236,7 @@ import Testing
         #expect(FileManager.default.fileExists(atPath: host.file("own store/.incarnation")))
     }
 
-    @Test func `become stands before everything, receipts included`() throws {
+    @Test func `become applies to everything, including receipts`() throws {
         let host = try TargetHost()
         let store = try ReceiptStore(become: ["env", "HOME=\(host.file("other user's"))"])
         try FileManager.default.createDirectory(atPath: host.file("other user's"), withIntermediateDirectories: true)

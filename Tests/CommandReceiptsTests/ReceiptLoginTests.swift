@@ -32,7 +32,7 @@ struct ReceiptLoginTests {
     }
 
     @Test(arguments: Self.odd)
-    func `an odd zshenv changes nothing about a command`(zshenv: String) throws {
+    func `an unusual zshenv does not affect a command`(zshenv: String) throws {
         let host = try TargetHost()
         let environment = try self.home(host, zshenv: zshenv)
         let opener = try host.wrapper()
@@ -52,7 +52,7 @@ struct ReceiptLoginTests {
     }
 
     @Test(arguments: Self.broken)
-    func `a zshenv that takes our line away is refused, and nothing runs`(zshenv: String) throws {
+    func `a zshenv that discards the command line is refused, and nothing runs`(zshenv: String) throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let environment = try self.home(host, zshenv: zshenv)

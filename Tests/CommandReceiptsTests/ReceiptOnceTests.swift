@@ -16,7 +16,7 @@ import Testing
     static let fine = ReceiptAnswer.done(ReceiptEnding(status: 0, cause: .exited))
 
     @Test(arguments: HostShell.installed)
-    func `a start sent again answers with the first one's end`(shell: HostShell) throws {
+    func `a repeated start returns the first result`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try Self.ledger(host, "again", then: "exit 7")
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `fifty starts at once run the command once, and all learn its end`(shell: HostShell) throws {
+    func `fifty concurrent starts run the command once, and all get its result`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try Self.ledger(host, "crowd")
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a killed connection does not kill the command, and a restarted engine finds out`(shell: HostShell) throws {
+    func `a command survives a killed connection, and a restarted engine gets its result`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
@@ -66,7 +66,7 @@ import Testing
         #expect(host.lines("ledger") == ["dropped"])
     }
 
-    @Test func `attaching goes on where the output broke off, and gives up when patience is over`() throws {
+    @Test func `attaching resumes the output at its offset, and returns on timeout`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let (ready, go) = (try host.fifo("ready"), try host.fifo("go"))
@@ -90,7 +90,7 @@ import Testing
     // A partially received program does nothing. The test truncates it at many positions, including all near its end,
     // and checks the host for traces.
     @Test(arguments: HostShell.installed)
-    func `a program cut short does nothing`(shell: HostShell) throws {
+    func `a truncated program does nothing`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.wrapper()
         let command = try Self.ledger(host, "cut")
@@ -111,7 +111,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a daemon that the command leaves behind does not hold it up, and lives on`(shell: HostShell) throws {
+    func `a daemon started by the command does not block it, and keeps running`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (go, heard) = (try host.fifo("go"), try host.fifo("heard"))
@@ -130,7 +130,7 @@ import Testing
     // Whenever the connection dies, the restarted engine's answer matches what happened. The test kills the connection
     // after a random delay, queries and seals the receipt, follows a running command, and compares with the ledger.
     @Test(arguments: HostShell.installed)
-    func `a connection killed at any moment leaves a truthful answer`(shell: HostShell) throws {
+    func `the reported result is correct whenever the connection is killed`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var generator = SeededGenerator(seed: 20_261_121)

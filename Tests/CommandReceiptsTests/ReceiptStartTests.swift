@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `every exit status comes back as it was`(shell: HostShell) throws {
+    func `every exit status is returned unchanged`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let all = shell == .dash ? Array(0...255) : [0, 1, 2, 125, 126, 127, 128, 129, 137, 143, 254, 255]
@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a death by signal is told by the status`(shell: HostShell) throws {
+    func `termination by a signal is reported in the status`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         for signal in [SIGKILL, SIGTERM, SIGINT, SIGHUP, SIGUSR1] {
@@ -46,7 +46,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a program that is not there is an ending, with the shell's words about it`(shell: HostShell) throws {
+    func `a missing program exits with 127 and the shell's message`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let report = try host.start(host.command("none", ["no-such-program"]), host.opened())
         #expect(report.answer == .done(ReceiptEnding(status: 127, cause: .exited)))
@@ -66,7 +66,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `standard input arrives with its NULs, and leaves no copy behind`(shell: HostShell) throws {
+    func `standard input keeps its NUL bytes, and no copy is left behind`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         var command = try host.command("input", ["cat"])
         command.standardInput = (0..<3).flatMap { _ in Array(UInt8(0)...255) } + Array("%s\\n%%'".utf8)
@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the command sees the login's environment, its own variables and nothing of ours`(shell: HostShell) throws {
+    func `the command sees the login environment and its own variables only`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var command = try host.command("environment", ["env"])
@@ -121,7 +121,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the command heeds INT and QUIT, and holds no file of ours`(shell: HostShell) throws {
+    func `the command does not ignore INT or QUIT, and inherits no extra descriptors`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let status = try host.start(host.command("signals", ["grep", "SigIgn", "/proc/self/status"]), wrapper)
@@ -135,7 +135,7 @@ import Testing
         #expect(held.count == 2, "standard output and error, and no more")
     }
 
-    @Test func `a command starts in its folder, and not at all where that is missing`() throws {
+    @Test func `a command starts in its working directory, and not if that is missing`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         var command = try host.command("there", ["pwd"])
@@ -153,7 +153,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `of long output both ends are kept, and the middle is said to be missing`(shell: HostShell) throws {
+    func `long output keeps its head and tail, and is marked as truncated`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var command = try host.command("long", ReceiptCommand.script("seq 100000; seq 30 >&2"))
@@ -170,7 +170,7 @@ import Testing
     // A verbose command neither fills the disk nor is killed. The test writes 20 MB, waits for truncation, writes more
     // and exits. The file must be small, with the correct head and tail.
     @Test(arguments: HostShell.installed)
-    func `output that grows too large is cut under the command's feet`(shell: HostShell) throws {
+    func `oversized output is truncated while the command runs`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var command = try host.command("chatty", [])

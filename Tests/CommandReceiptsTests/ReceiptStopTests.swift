@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `what ignores TERM gets KILL after the grace`(shell: HostShell) throws {
+    func `a process that ignores TERM gets KILL after the grace period`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (command, ready) = try Self.staying(
@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a command that outlives its budget is ended by its host, engine or no engine`(shell: HostShell) throws {
+    func `the host kills a command that exceeds its budget, even without an engine`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         var (command, ready) = try Self.staying(host, "slow", #"sleep 1000 & echo $! $$ >"$R"; echo partial; wait"#)
@@ -98,7 +98,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `stopping what never began closes the door`(shell: HostShell) throws {
+    func `stopping a command that never started seals it`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "unborn")
@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `stopping what has ended tells how it ended`(shell: HostShell) throws {
+    func `stopping a finished command returns its result`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "over", then: "exit 9")
@@ -120,7 +120,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a killed supervisor leaves doubt, never an invented end`(shell: HostShell) throws {
+    func `a killed supervisor leaves the command in doubt`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (command, ready) = try Self.staying(host, "headless", #"echo $$ >"$R"; sleep 1000"#)
@@ -142,7 +142,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a process number that is used again is not taken for the command`(shell: HostShell) throws {
+    func `a reused process id is not mistaken for the command`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "reused")
@@ -157,7 +157,7 @@ import Testing
         #expect(try host.send(stop, wrapper).answer == .doubt(.endNotRecorded))
     }
 
-    @Test func `a torn line is damage, not an answer`() throws {
+    @Test func `a torn line is treated as corruption`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         for (name, whole) in [("claim", "v1 claimed 1"), ("pid", "v1 12"), ("status", "v1 0 exi")] {

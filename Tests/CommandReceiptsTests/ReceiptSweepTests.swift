@@ -22,7 +22,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `a sweep takes what is over, old and named, and nothing else`(shell: HostShell) throws {
+    func `a sweep removes only finished, old receipts of the named runs`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let names = ["a.old.1", "a.young.1", "a.before.1", "a.cut.1", "b.old.1", "b.old.2", "ab.old.1"]
@@ -60,7 +60,7 @@ import Testing
 
     // A swept receipt is never mistaken for a command that did not run, regardless of the clocks.
     @Test(arguments: HostShell.installed)
-    func `what was swept is in doubt when asked for, is not started again, and is not sealed`(shell: HostShell) throws {
+    func `a swept command is in doubt, is not started again, and is not sealed`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let command = try ReceiptOnceTests.ledger(host, "run.step.1")
@@ -79,7 +79,7 @@ import Testing
         #expect(try host.start(ReceiptOnceTests.ledger(host, "runs.step.1"), wrapper).answer == ReceiptOnceTests.fine)
     }
 
-    @Test func `no receipt of an old effect proves nothing, and neither where its age cannot be told`() throws {
+    @Test func `a missing receipt proves nothing if the effect is old or its age is unknown`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let id = try ReceiptID("gone.step.1")
@@ -96,7 +96,7 @@ import Testing
         )
     }
 
-    @Test func `one sweep takes a bounded number, and names of swept runs are bounded too`() throws {
+    @Test func `the size of a sweep and the list of swept runs are bounded`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let first = try ReceiptID("r.step.0")
@@ -120,7 +120,7 @@ import Testing
         #expect(names.first == "q100001" && names.last == "r")
     }
 
-    @Test func `the host names a bounded number of runs, those that sort first`() throws {
+    @Test func `the host lists a bounded number of runs in sorted order`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let first = try ReceiptID("r100.step.0")
@@ -137,8 +137,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `old sealed, lost and damaged receipts go too, and their commands still cannot start`(shell: HostShell) throws
-    {
+    func `old sealed, lost and damaged receipts are swept, and their commands cannot start`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (sealed, lost) = (try ReceiptID("a.sealed.1"), try ReceiptID("a.lost.1"))
@@ -155,7 +154,7 @@ import Testing
     }
 
     @Test(arguments: HostShell.installed)
-    func `the output of a daemon that a command left behind is still cut`(shell: HostShell) throws {
+    func `the output of a daemon started by a command is still truncated`(shell: HostShell) throws {
         let host = try TargetHost(shell)
         let wrapper = try host.opened()
         let (go, written) = (try host.fifo("go"), try host.fifo("written"))
@@ -172,7 +171,7 @@ import Testing
         try go.release()
     }
 
-    @Test func `where the names cannot be written nothing goes`() throws {
+    @Test func `nothing is swept if the list of swept runs cannot be written`() throws {
         let host = try TargetHost()
         let wrapper = try host.opened()
         let id = try ReceiptID("run.step.1")

@@ -16,7 +16,7 @@ import Testing
         return [silent, header, body]
     }
 
-    @Test func `half-open clients make nobody else wait`() async throws {
+    @Test func `half-open clients do not block others`() async throws {
         let place = try TemporarySocket()
         let server = try place.startEcho()
         let idle = try Self.halfOpen(place.path)
@@ -27,7 +27,7 @@ import Testing
     }
 
     // No well-behaved client takes part, because on a busy machine it would exceed this limit too.
-    @Test func `half-open clients are hung up on`() async throws {
+    @Test func `half-open clients are disconnected`() async throws {
         let place = try TemporarySocket()
         var limits = ControlLimits.patient
         limits.requestTime = .milliseconds(600)
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: [[0xFF, 0xFF, 0xFF, 0xFF], [0, 0, 0, 0], [0, 0, 0, 1, 0x31, 0, 0, 0, 1, 0x32]] as [[UInt8]])
-    func `what is not a request is refused and hung up on`(bytes: [UInt8]) async throws {
+    func `a malformed request is refused and disconnected`(bytes: [UInt8]) async throws {
         let place = try TemporarySocket()
         let server = try place.startEcho()
         let client = try RawClient(place.path)
@@ -50,7 +50,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a client that takes nothing is hung up on, and its producer is told`() async throws {
+    @Test func `a client that does not read is disconnected, and its producer is notified`() async throws {
         let place = try TemporarySocket()
         var limits = ControlLimits.patient
         limits.replyTime = .milliseconds(600)
@@ -69,7 +69,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a client that hangs up cancels its handler`() async throws {
+    @Test func `a client that disconnects cancels its handler`() async throws {
         let place = try TemporarySocket()
         let (cancelled, continuation) = AsyncStream.makeStream(of: Void.self)
         let (started, start) = AsyncStream.makeStream(of: Void.self)
@@ -88,7 +88,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `an engine that is gone before it has answered is a clear error`() async throws {
+    @Test func `an engine that exits before responding gives a clear error`() async throws {
         let place = try TemporarySocket()
         let (started, start) = AsyncStream.makeStream(of: Void.self)
         let server = try place.start { _, _ in
@@ -107,7 +107,7 @@ import Testing
         #expect(again?.code == .engineGone)
     }
 
-    @Test func `an answer that takes too long is a time-out`() async throws {
+    @Test func `a slow response times out`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, _ in
             await Self.untilCancelled()
@@ -119,7 +119,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a cancelled request says that it was cancelled`() async throws {
+    @Test func `a cancelled request reports cancellation`() async throws {
         let place = try TemporarySocket()
         let (started, start) = AsyncStream.makeStream(of: Void.self)
         let server = try place.start { _, _ in

@@ -6,7 +6,7 @@ import Foundation
 import Testing
 
 @Suite struct ControlSocketTests {
-    @Test func `a request gets its answer, and the connection serves the next`() async throws {
+    @Test func `a request gets its response, and the connection is reused`() async throws {
         let place = try TemporarySocket()
         let server = try place.startEcho()
         let client = try ControlClient.connect(path: place.path)
@@ -17,7 +17,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `the peer is who the kernel says`() async throws {
+    @Test func `the peer's credentials come from the kernel`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, peer in
             .single(Array("\(peer.uid) \(peer.gid) \(peer.pid) \(peer.userName ?? "-")".utf8))
@@ -37,7 +37,7 @@ import Testing
         #expect(FileManager.default.fileExists(atPath: place.path) == false)
     }
 
-    @Test func `a server that stops gives the answers it owes first`() async throws {
+    @Test func `a stopping server sends its pending responses first`() async throws {
         let place = try TemporarySocket()
         let (begun, begin) = AsyncStream.makeStream(of: Void.self)
         let (released, release) = AsyncStream.makeStream(of: Void.self)
@@ -55,7 +55,7 @@ import Testing
         await stopped
     }
 
-    @Test func `a server that stops does not wait for ever for its handlers`() async throws {
+    @Test func `a stopping server does not wait forever for its handlers`() async throws {
         let place = try TemporarySocket()
         let (begun, begin) = AsyncStream.makeStream(of: Void.self)
         let (never, keep) = AsyncStream.makeStream(of: Void.self)
@@ -72,7 +72,7 @@ import Testing
         keep.finish()
     }
 
-    @Test func `no engine and an engine that has died are told apart`() async throws {
+    @Test func `a missing engine is distinguished from a stale socket`() async throws {
         let place = try TemporarySocket()
         let none = await controlError { _ = try ControlClient.connect(path: place.path) }
         #expect(none?.code == .noEngine)
@@ -89,7 +89,7 @@ import Testing
         await next.stop()
     }
 
-    @Test func `a file that is in the way is not removed`() async throws {
+    @Test func `a regular file at the socket's path is not removed`() async throws {
         let place = try TemporarySocket()
         try Data("notes".utf8).write(to: URL(fileURLWithPath: place.path))
         let error = await controlError { _ = try place.startEcho() }
@@ -97,7 +97,7 @@ import Testing
         #expect(FileManager.default.contents(atPath: place.path) == Data("notes".utf8))
     }
 
-    @Test func `a folder with a very long name works`() async throws {
+    @Test func `a directory with a very long name works`() async throws {
         let place = try TemporarySocket(inside: "/" + String(repeating: "long-", count: 40))
         let server = try place.startEcho()
         let client = try ControlClient.connect(path: place.path)
@@ -125,7 +125,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `one client too many is told so`() async throws {
+    @Test func `a client over the connection limit is refused`() async throws {
         let place = try TemporarySocket()
         var limits = ControlLimits.patient
         limits.connections = 1
@@ -158,7 +158,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `an answer that is too large is refused instead of cut`() async throws {
+    @Test func `an oversized response is refused, not truncated`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, _ in
             .single([UInt8](repeating: 0x61, count: (16 << 20) + 1))
@@ -169,7 +169,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `the largest answer arrives whole`() async throws {
+    @Test func `a response of the maximum size arrives complete`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, _ in
             .single([UInt8](repeating: 0x61, count: 16 << 20))

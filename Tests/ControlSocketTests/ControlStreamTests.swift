@@ -63,7 +63,7 @@ import Testing
         #expect(error?.code == .engineGone)
     }
 
-    @Test func `a client that stops following ends the stream at the engine`() async throws {
+    @Test func `a client that stops following ends the stream on the server`() async throws {
         let place = try TemporarySocket()
         let (events, continuation) = AsyncStream.makeStream(of: [UInt8].self)
         let (ended, end) = AsyncStream.makeStream(of: Void.self)
@@ -81,8 +81,7 @@ import Testing
         await server.stop()
     }
 
-    @Test(.timeLimit(.minutes(1))) func `a hang-up that comes together with the request ends its stream`() async throws
-    {
+    @Test(.timeLimit(.minutes(1))) func `a disconnect that arrives with the request ends its stream`() async throws {
         for _ in 0..<200 {
             let place = try TemporarySocket()
             let (events, continuation) = AsyncStream.makeStream(of: [UInt8].self)
@@ -95,7 +94,7 @@ import Testing
         }
     }
 
-    @Test func `one answer is asked for and a stream comes`() async throws {
+    @Test func `a stream in reply to a single request is an error`() async throws {
         let place = try TemporarySocket()
         let server = try place.start { _, _ in
             .stream(

@@ -29,7 +29,7 @@ import Testing
         ("0 3 * * mon#6", 12..<13, "1 to 5"), ("0 3 * * * /usr/bin/backup", 10..<25, "valid weekday"),
         ("0 003 * * *", 2..<5, "valid hour"), ("１ 3 * * *", 0..<3, "valid minute"),
     ])
-    func `a mistake is named at its place`(text: String, place: Range<Int>, words: String) {
+    func `an error is reported at its position`(text: String, place: Range<Int>, words: String) {
         do throws(CronSchedule.ParseError) {
             let schedule = try CronSchedule(text)
             Issue.record("'\(schedule.text)' was read")
@@ -53,7 +53,7 @@ import Testing
         ("0 0 * * SAT-SUN", "2026-11-23T00:00:00Z", "2026-11-28T00:00:00Z"),
         ("0 0 * * fri-sun", "2026-11-21T00:00:00Z", "2026-11-22T00:00:00Z"),
     ])
-    func `the next time is the first that fits`(text: String, after: String, expected: String) throws {
+    func `the next time is the first that matches`(text: String, after: String, expected: String) throws {
         let next = try CronSchedule(text).next(after: try Zones.moment(after), in: .utc)
         #expect(next == (try Zones.moment(expected)))
     }
@@ -99,8 +99,7 @@ import Testing
 
     // MARK: Daylight saving time
 
-    @Test func `a time that is skipped comes when clocks have been set, and one that is shown twice comes once`() throws
-    {
+    @Test func `a time skipped by DST fires after the change, and a repeated time fires once`() throws {
         let berlin = try Zones.rules("Europe/Berlin")
         let schedule = try CronSchedule("30 2 * * *")
         // On 29 March 2026 clocks go from 2:00 to 3:00, on 25 October from 3:00 back to 2:00.
@@ -154,7 +153,7 @@ import Testing
     // around a change, using Foundation for local time, collects the matches by the documented rules, and compares them
     // with the schedule's.
     @Test(arguments: Zones.names)
-    func `times are those that a walk minute by minute finds`(name: String) throws {
+    func `fire times agree with a minute-by-minute search`(name: String) throws {
         let rules = try Zones.rules(name)
         let zone = try #require(TimeZone(identifier: name))
         var dice = Dice(state: UInt64(name.utf8.reduce(0) { $0 + Int($1) }))

@@ -10,7 +10,7 @@ import Testing
     // Local times match the system's, both in the past and long after the file's last transition. The test compares
     // with Foundation at random instants between 1950 and 2090, and around each transition.
     @Test(arguments: Zones.names)
-    func `clocks show what Foundation says`(name: String) throws {
+    func `local times agree with Foundation`(name: String) throws {
         let rules = try Zones.rules(name)
         let zone = try #require(TimeZone(identifier: name))
         var calendar = Calendar(identifier: .gregorian)
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `a file that is cut, long or something else is refused with the reason`() throws {
+    @Test func `a truncated, oversized or invalid file is refused with the reason`() throws {
         let whole = Array(try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/Europe/Berlin")))
         var refused = 0
         for length in 0..<whole.count {
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `whatever stands in a file, reading it ends`() throws {
+    @Test func `parsing terminates for any file contents`() throws {
         let whole = Array(try Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/America/New_York")))
         var dice = Dice(state: 7)
         for _ in 0..<2_000 {

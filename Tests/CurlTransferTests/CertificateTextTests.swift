@@ -22,11 +22,11 @@ import Testing
         "Jan 1 24:00:00 1970 GMT", "Jan 1 00:00:00 1970 CET", "Jan 1 00:00 1970 GMT", "Jan 1 00:00:00 99999 GMT",
         "Jan 1 00:00:00 -1 GMT", "Bad time value",
     ])
-    func `what is no date is nothing`(text: String) {
+    func `an invalid date gives nil`(text: String) {
         #expect(CertificateText.seconds(text[...]) == nil)
     }
 
-    @Test func `names are hosts and addresses, so many and no more`() {
+    @Test func `the list of host names and addresses is bounded`() {
         let many = (0..<500).map { "DNS:h\($0).example" }.joined(separator: ", ")
         let peer = CertificateText.peer([
             "Subject:CN = a\u{1B}[31m\u{202E}b", "no colon", "X509v3 Subject Alternative Name:email:x@y, \(many)",
@@ -37,7 +37,7 @@ import Testing
         #expect(peer.notAfter == nil && peer.issuer == nil)
     }
 
-    @Test func `a long text is cut`() {
+    @Test func `a long text is truncated`() {
         #expect(CertificateText.cleaned(String(repeating: "x", count: 5_000)).count == 301)
     }
 }

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(10))) struct HTTPTransferTests {
-    @Test func `a request arrives as written and its answer comes back whole`() async throws {
+    @Test func `a request is sent unchanged, and its response is returned complete`() async throws {
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
                 connection.answer(
@@ -52,7 +52,7 @@ import Testing
     }
 
     @Test(arguments: [301, 404, 500])
-    func `any status is an answer, and redirects are not followed`(status: Int) async throws {
+    func `any status is a response, and redirects are not followed`(status: Int) async throws {
         let requests = Mutex(0)
         let server = try ScriptedServer { connection, _ in
             while connection.request() != nil {
@@ -87,7 +87,7 @@ import Testing
 
     // The automatic retry in libcurl never sends an action twice. The server reads the next request on a reused
     // connection and closes it without responding.
-    @Test func `an act that is met with silence is not sent again`() async throws {
+    @Test func `an unsafe request without a response is not resent`() async throws {
         let requests = Mutex<[String]>([])
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
@@ -108,7 +108,7 @@ import Testing
         #expect(requests.withLock { $0 } == ["GET / HTTP/1.1", "POST / HTTP/1.1"])
     }
 
-    @Test func `nobody listening is a refusal that names the place`() async throws {
+    @Test func `a refused connection names the origin`() async throws {
         let server = try ScriptedServer { _, _ in }
         server.stop()
         let error = try await failure(of: HTTPRequest(url: "http://127.0.0.1:\(server.port)/secret-path"))
@@ -119,7 +119,7 @@ import Testing
         #expect(!error.requestMayHaveArrived)
     }
 
-    @Test func `a server that never answers runs into the timeout, and may have acted`() async throws {
+    @Test func `an unresponsive server times out, and the request may have arrived`() async throws {
         let server = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { server.stop() }
         let started = ContinuousClock.now
@@ -132,7 +132,7 @@ import Testing
         #expect(ContinuousClock.now - started >= .milliseconds(4_990))
     }
 
-    @Test func `an answer beyond its limit is refused`() async throws {
+    @Test func `an oversized response is refused`() async throws {
         let server = try ScriptedServer { connection, _ in
             _ = connection.request()
             connection.answer("200 OK", body: String(repeating: "x", count: 1001))
@@ -162,7 +162,7 @@ import Testing
         #expect(error.code == .tooLarge)
     }
 
-    @Test func `an answer that is not HTTP is malformed`() async throws {
+    @Test func `a response that is not HTTP is malformed`() async throws {
         let server = try ScriptedServer { connection, _ in
             connection.send("220 mail.example.org ESMTP\r\n")
             connection.waitUntilClosed()
@@ -173,7 +173,7 @@ import Testing
         #expect(!error.isRetriable)
     }
 
-    @Test func `a name that does not exist is told apart from a refusal`() async throws {
+    @Test func `an unresolvable name is distinguished from a refused connection`() async throws {
         let error = try await failure(of: HTTPRequest(url: "http://no-such-host.invalid/", timeout: .seconds(20)))
         #expect(error.code == .nameNotFound)
         #expect(error.message.contains("http://no-such-host.invalid"))
@@ -194,17 +194,17 @@ import Testing
         HTTPHeader("", "r1"), HTTPHeader("X-Run\r\nX-Injected", "1"), HTTPHeader("X-Run", "a\0b"),
         HTTPHeader("Content-Length", "3"),
     ])
-    func `a header that would become two is refused`(header: HTTPHeader) async throws {
+    func `a header with a line break is refused`(header: HTTPHeader) async throws {
         let error = try await failure(of: HTTPRequest(url: "http://127.0.0.1:1/", headers: [header]))
         #expect(error.code == .badRequest)
     }
 
-    @Test func `a method that is no word is refused`() async throws {
+    @Test func `an invalid method is refused`() async throws {
         let error = try await failure(of: HTTPRequest(method: "GET / HTTP/1.1\r\nX", url: "http://127.0.0.1:1/"))
         #expect(error.code == .badRequest)
     }
 
-    @Test func `neither password nor path of a URL is in an error`() async throws {
+    @Test func `errors contain neither the password nor the path of a URL`() async throws {
         let server = try ScriptedServer { _, _ in }
         server.stop()
         let url = "http://ada:hunter2@127.0.0.1:\(server.port)/services/T0KEN"
@@ -216,7 +216,7 @@ import Testing
         }
     }
 
-    @Test func `a socket in the file system is reached and named`() async throws {
+    @Test func `a Unix socket is used and named in errors`() async throws {
         let error = try await failure(
             of: HTTPRequest(url: "http://engine/status", unixSocket: "/nonexistent/engine.sock")
         )
@@ -248,7 +248,7 @@ import Testing
         }
     }
 
-    @Test func `a task that is cancelled already sends nothing`() async throws {
+    @Test func `an already cancelled task sends nothing`() async throws {
         let requests = Mutex(0)
         let server = try ScriptedServer { _, _ in requests.withLock { $0 += 1 } }
         defer { server.stop() }
@@ -265,7 +265,7 @@ import Testing
         #expect(requests.withLock { $0 } == 0)
     }
 
-    @Test func `shutting down ends what is under way and refuses what comes after`() async throws {
+    @Test func `shutdown ends running transfers and refuses new ones`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let server = try ScriptedServer { connection, _ in
             _ = connection.request()
@@ -290,7 +290,7 @@ import Testing
         await transfer.shutdown()
     }
 
-    @Test func `many transfers at once all find their own answer`() async throws {
+    @Test func `concurrent transfers each get their own response`() async throws {
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() { connection.answer("200 OK", body: request.head[0]) }
         }
@@ -310,7 +310,7 @@ import Testing
         }
     }
 
-    @Test func `a transfer that finds no place in its time was never sent`() async throws {
+    @Test func `a transfer that times out in the queue was never sent`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let server = try ScriptedServer { connection, _ in
             _ = connection.request()

@@ -19,7 +19,7 @@ import Testing
         #expect(dialogue.verdict == nil)
     }
 
-    @Test func `the verdict is the reply after the message, and goodbye does not count`() {
+    @Test func `the verdict is the reply to the message, not the reply to QUIT`() {
         let dialogue = Self.dialogue(["220 hi", "250 sender", "250 recipient", "354 go", "451 later", "221 bye"])
         #expect(dialogue.verdict == MailReceipt.Reply(code: 451, text: "later"))
         #expect(dialogue.latest == dialogue.verdict)
@@ -34,11 +34,11 @@ import Testing
     }
 
     @Test(arguments: ["", "25", "hello", "-50 x", "099 x", "25\u{e9} x"])
-    func `a line that is no reply is passed over`(line: String) {
+    func `a line that is not a reply is skipped`(line: String) {
         #expect(Self.dialogue([line]).replies == [])
     }
 
-    @Test func `a bare code and endless chatter are both kept in bounds`() {
+    @Test func `a bare code is accepted, and a long reply is truncated`() {
         #expect(Self.dialogue(["250"]).replies == [MailReceipt.Reply(code: 250, text: "")])
         let long = Self.dialogue(Array(repeating: "250-\(String(repeating: "x", count: 500))", count: 9) + ["250 end"])
         #expect(long.replies.first?.text.count == SMTPTranscript.textLimit)
@@ -51,7 +51,7 @@ import Testing
         ("http://a.example/x?y", "http://a.example"), ("https://u:p@a.example:8443/s", "https://a.example:8443"),
         ("HTTP://127.0.0.1:80", "http://127.0.0.1:80"), ("http://[::1]:9/", "http://[::1]:9"),
     ])
-    func `what is shown of a URL is scheme, host and port`(url: String, origin: String) throws {
+    func `only the scheme, host and port of a URL are shown`(url: String, origin: String) throws {
         #expect(try TransferTarget(url, schemes: ["http", "https"]).origin == origin)
     }
 
@@ -59,7 +59,7 @@ import Testing
         ("smtp://localhost", true), ("smtp://127.0.0.1:25", true), ("smtp://127.9.9.9", true), ("smtp://[::1]", true),
         ("smtp://127.0.0.1.evil.example", false), ("smtp://mail.example.org", false), ("smtp://10.0.0.1", false),
     ])
-    func `only this machine counts as this machine`(url: String, isLoopback: Bool) throws {
+    func `only loopback addresses count as local`(url: String, isLoopback: Bool) throws {
         #expect(try TransferTarget(url, schemes: ["smtp"]).isLoopback == isLoopback)
     }
 }

@@ -11,7 +11,7 @@ import Testing
 @Suite(.timeLimit(.minutes(10))) struct MailTransferTests {
     static let message = Array("From: a@example.org\r\nTo: b@example.org\r\nSubject: hello\r\n\r\ntext\r\n".utf8)
 
-    @Test func `a mail is delivered and the server's words come back`() async throws {
+    @Test func `a mail is delivered, and the server's reply is returned`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let receipt = try await withTransfer { try await $0.send(Self.mail(to: sink.port)) }
@@ -26,7 +26,7 @@ import Testing
         #expect(!mail.tls)
     }
 
-    @Test func `lines that begin with a dot arrive as they were`() async throws {
+    @Test func `lines that begin with a dot arrive unchanged`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port)
@@ -35,7 +35,7 @@ import Testing
         #expect(try sink.next().raw == "Subject: dots\r\n\r\n.\r\n..\r\n.one\r\nend.\r\n.\r\nlast\r\n")
     }
 
-    @Test func `one bad address does not keep the mail from the others`() async throws {
+    @Test func `one bad address does not block the other recipients`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let recipients = ["ada@example.org", "nobody@example.org", "lin@example.org"]
@@ -52,7 +52,7 @@ import Testing
         #expect(try sink.next().to == ["ada@example.org", "lin@example.org"])
     }
 
-    @Test func `a mail that nobody may get is rejected for good`() async throws {
+    @Test func `a mail whose recipients are all refused fails permanently`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let error = try await Self.failure(of: Self.mail(to: sink.port, recipients: ["nobody@example.org"]))
@@ -62,7 +62,7 @@ import Testing
         #expect(!error.requestMayHaveArrived)
     }
 
-    @Test func `a sender who is refused is rejected for good, and one who is put off may try again`() async throws {
+    @Test func `a refused sender fails permanently, and a deferred sender can retry`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let refused = try await Self.failure(of: Self.mail(to: sink.port, from: "spammer@example.org"))
@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    @Test func `encryption from the first byte is encryption`() async throws {
+    @Test func `implicit TLS encrypts the connection`() async throws {
         try await withTemporaryFolder { folder in
             let certificate = try MailSink.Certificate(in: folder)
             let sink = try MailSink(tls: certificate, implicit: true, password: "hunter2")
@@ -124,7 +124,7 @@ import Testing
         }
     }
 
-    @Test func `required encryption that is not offered refuses before a word of the mail`() async throws {
+    @Test func `no mail is sent if required encryption is not offered`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port, requireTLS: .required)
@@ -143,7 +143,7 @@ import Testing
     }
 
     @Test(arguments: [MailEnvelope.TLSRequirement.never, .opportunistic])
-    func `a password never travels in plain text off this machine`(
+    func `a password is never sent unencrypted to a remote server`(
         requirement: MailEnvelope.TLSRequirement
     ) async throws {
         var mail = Self.mail(to: 25, requireTLS: requirement)
@@ -159,7 +159,7 @@ import Testing
         "ada@example.org> NOTIFY=NEVER",
         "ada lovelace@example.org", "äda@example.org", "ada@example.org\0",
     ])
-    func `an address that would be read as something else is refused`(address: String) async throws {
+    func `an ambiguous address is refused`(address: String) async throws {
         let asRecipient = try await Self.failure(of: Self.mail(to: 1, recipients: ["lin@example.org", address]))
         #expect(asRecipient.code == .badRequest)
         #expect(asRecipient.message.contains("recipient 2"))
@@ -172,14 +172,14 @@ import Testing
         "Subject: x\r\n\r\na\r",
         "Subject: x\r\n\r\n\0\r\n", "Subject: x\r\n\r\n" + String(repeating: "x", count: 999) + "\r\n",
     ])
-    func `a message that servers read differently is refused`(message: String) async throws {
+    func `a message that servers would parse differently is refused`(message: String) async throws {
         var mail = Self.mail(to: 1)
         mail.message = Array(message.utf8)
         let error = try await Self.failure(of: mail)
         #expect(error.code == .badRequest)
     }
 
-    @Test func `the longest line is allowed`() async throws {
+    @Test func `a line of the maximum length is allowed`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         var mail = Self.mail(to: sink.port)
@@ -189,7 +189,7 @@ import Testing
     }
 
     @Test(arguments: ["http://127.0.0.1/", "smtp://ada:hunter2@127.0.0.1/", "mail.example.org:25"])
-    func `a server that is no plain SMTP URL is refused`(server: String) async throws {
+    func `an invalid SMTP URL is refused`(server: String) async throws {
         var mail = Self.mail(to: 1)
         mail.server = server
         let error = try await Self.failure(of: mail)
@@ -197,7 +197,7 @@ import Testing
         #expect(!error.message.contains("hunter2"))
     }
 
-    @Test func `nobody listening is a refusal`() async throws {
+    @Test func `a closed port is a refused connection`() async throws {
         let server = try ScriptedServer { _, _ in }
         server.stop()
         let error = try await Self.failure(of: Self.mail(to: server.port))
@@ -205,7 +205,7 @@ import Testing
         #expect(!error.requestMayHaveArrived)
     }
 
-    @Test func `a server that never greets runs into the timeout, with nothing sent`() async throws {
+    @Test func `a server that never greets times out, and nothing is sent`() async throws {
         let server = try ScriptedServer { connection, _ in connection.waitUntilClosed() }
         defer { server.stop() }
         var mail = Self.mail(to: server.port)
@@ -216,7 +216,7 @@ import Testing
         #expect(!error.requestMayHaveArrived)
     }
 
-    @Test func `silence after the message leaves it open whether the mail arrived`() async throws {
+    @Test func `a timeout after the message means that the mail may have arrived`() async throws {
         let server = try ScriptedServer { connection, _ in
             Self.converse(connection) { _ in nil }
             connection.waitUntilClosed()
@@ -245,7 +245,7 @@ import Testing
 
     // libcurl blocks while waiting for the reply to QUIT, which must delay only this mail. One server accepts the mail
     // and stops responding, while another serves requests.
-    @Test func `a server that ignores the goodbye holds up neither the mail nor a request`() async throws {
+    @Test func `a server that ignores QUIT blocks neither the mail nor a request`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let mute = try ScriptedServer { connection, _ in
             Self.converse(connection) { _ in "250 taken" }
@@ -300,7 +300,7 @@ import Testing
 
     // A mail that is cancelled during sending is never accepted as a complete, shorter one. The server stops reading
     // after one line of a long message, and continues once the sender has given up.
-    @Test func `a mail that is cancelled halfway has no end`() async throws {
+    @Test func `a mail that is cancelled halfway is not terminated`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let isCancelled = DispatchSemaphore(value: 0)
         let server = try ScriptedServer(receiveBuffer: 4096) { connection, _ in
@@ -333,7 +333,7 @@ import Testing
         }
     }
 
-    @Test func `shutting down hangs up on a mail under way`() async throws {
+    @Test func `shutdown disconnects a mail in progress`() async throws {
         let (events, says) = AsyncStream.makeStream(of: String.self)
         let server = try ScriptedServer { connection, _ in
             says.yield("connected")

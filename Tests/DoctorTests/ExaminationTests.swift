@@ -10,14 +10,14 @@ import Testing
         StoreFinding(StoreFacts(folder: "/var/lib/selfheal", state: state, engine: engine, freeBytes: free))
     }
 
-    @Test func `a store that will be made is no problem, and one that cannot be made is`() {
+    @Test func `a missing store is a problem only if it cannot be created`() {
         #expect(self.store(.missing(nearest: "/var/lib", isWritable: true)).findings.map(\.grade) == [.note])
         let locked = self.store(.missing(nearest: "/var/lib", isWritable: false))
         #expect(locked.findings.map(\.grade) == [.wrong])
         #expect(locked.findings[0].says.contains("/var/lib is not a writable directory"))
     }
 
-    @Test func `a run that nobody drives is a problem, and one that an engine drives is not`() {
+    @Test func `an interrupted run is a problem, and an active run is not`() {
         let state = StoreFacts.State.there(schema: 1, runs: 4, unfinished: 1)
         #expect(self.store(state).findings.map(\.grade) == [.wrong])
         let driven = self.store(state, engine: 4_711)
@@ -25,7 +25,7 @@ import Testing
         #expect(driven.summary == "schema 1, 4 runs, 1 unfinished, engine: process 4711, 1024 GiB free")
     }
 
-    @Test func `what an ended run left in doubt is a problem until it is settled, and a freeze is mentioned`() {
+    @Test func `a finished run's command in doubt is a problem until settled, and a freeze is noted`() {
         let doubtful = self.store(.there(schema: 1, runs: 4, unfinished: 0, inDoubt: 2))
         #expect(doubtful.findings.map(\.grade) == [.wrong])
         #expect(doubtful.findings.first?.says == "2 runs have ended with a command in doubt")
@@ -35,7 +35,7 @@ import Testing
         #expect(StoreFinding(facts).findings.map(\.grade) == [.note])
     }
 
-    @Test func `a store that is refused says why and what to do`() {
+    @Test func `a refused store is reported with the reason and the fix`() {
         let finding = self.store(
             .refused("/var/lib/selfheal is writable by other users; run: chmod 700 '/var/lib/selfheal'")
         )
@@ -49,7 +49,7 @@ import Testing
         #expect(self.store(state, free: nil).findings.map(\.grade) == [.unknown])
     }
 
-    @Test func `a channel without its variable is a problem with its name`() {
+    @Test func `a channel's missing variable is reported by name`() {
         let channel = ChannelFacts(name: "pager", kind: "webhook", missing: ["PAGER_URL"])
         #expect(channel.finding.grade == .wrong && channel.finding.says.contains("'PAGER_URL'"))
         #expect(ChannelFacts(name: "pager", kind: "webhook").finding.grade == .unknown)
@@ -61,7 +61,7 @@ import Testing
         )
     }
 
-    @Test func `only what is wrong counts as a problem`() {
+    @Test func `only failed checks count as problems`() {
         let examination = DoctorReport(
             libraries: [],
             hosts: [HostFinding(HostFacts(node: "zk1", visit: .noAccess))],

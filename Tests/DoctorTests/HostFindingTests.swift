@@ -21,7 +21,7 @@ import Testing
         return HostFinding(HostFacts(node: "zk1", visit: .answered(answer)))
     }
 
-    @Test func `a host as it should be has nothing to say`() {
+    @Test func `a healthy host has no findings`() {
         let host = self.finding()
         #expect(host.grade == .fine && host.findings.isEmpty)
         #expect(
@@ -31,14 +31,14 @@ import Testing
         )
     }
 
-    @Test func `of what was not looked at nothing is said`() {
+    @Test func `checks that did not run are not reported`() {
         let message = "the key file 'id' for zk1 (10.0.0.1:22) cannot be opened: No such file; name the right one"
         let host = HostFinding(HostFacts(node: "zk1", visit: .stopped(at: .login, passed: [.name], says: message)))
         #expect(HostCheck.allCases.prefix(4).map { host.marks[$0]?.word } == ["ok", nil, nil, "NO"])
         #expect(host.findings.map(\.cure) == ["name the right one"])
     }
 
-    @Test func `what comes before the place where it stopped is fine, and of the rest nothing is said`() {
+    @Test func `checks before the failing one pass, and later ones are not reported`() {
         let message = "zk1 (10.0.0.1:22) presented another host key; compare with its console"
         let host = HostFinding(
             HostFacts(node: "zk1", visit: .stopped(at: .key, passed: HostCheck.key.earlier, says: message))
@@ -58,7 +58,7 @@ import Testing
         )
     }
 
-    @Test func `an odd shell stops there, and a host without setsid one later`() {
+    @Test func `an unsupported shell fails the shell check, and a missing setsid the next check`() {
         let shell = self.finding {
             $0.refusal = HostRefusal(.shell, "the login shell '/usr/bin/fish' is no POSIX shell; give it sh")
         }
@@ -70,23 +70,23 @@ import Testing
         #expect(setsid.marks[.receipts] == nil)
     }
 
-    @Test func `a folder that cannot be written or made is wrong, with its place`() throws {
+    @Test func `a directory that cannot be written or created is reported with its path`() throws {
         let host = self.finding { $0.isWritable = false }
         #expect(host.marks[.receipts]?.grade == .wrong)
         #expect(try #require(host.findings.first).says.contains("/root is not a writable directory"))
     }
 
-    @Test func `little room is wrong, and room that is not known is said to be unknown`() {
+    @Test func `low disk space is a problem, and unknown disk space is reported as unknown`() {
         #expect(self.finding { $0.freeKibibytes = 1_024 }.grade == .wrong)
         #expect(self.finding { $0.freeKibibytes = nil }.grade == .unknown)
         #expect(self.finding { $0.freeKibibytes = HostLimits.leastFreeKibibytes }.grade == .fine)
     }
 
-    @Test(arguments: [3_600.0, -3_600.0, 11.0]) func `a clock that is surely off is wrong`(seconds: Double) {
+    @Test(arguments: [3_600.0, -3_600.0, 11.0]) func `definite clock skew is a problem`(seconds: Double) {
         #expect(self.finding { $0.secondsAhead = seconds }.marks[.clock]?.grade == .wrong)
     }
 
-    @Test func `a clock is not blamed for a slow answer`() {
+    @Test func `a slow response is not mistaken for clock skew`() {
         let host = self.finding {
             $0.secondsAhead = 12
             $0.secondsUnsure = 5
@@ -95,13 +95,13 @@ import Testing
         #expect(self.finding { $0.secondsAhead = nil }.grade == .unknown)
     }
 
-    @Test func `a node that is only looked at is no problem`() {
+    @Test func `a node that is only probed is not a problem`() {
         #expect(HostFinding(HostFacts(node: "x", visit: .noAccess)).grade == .note)
         let late = HostFinding(HostFacts(node: "x", visit: .notAsked(.seconds(60))))
         #expect(late.grade == .unknown && late.findings.first?.says == "not checked: the timeout of 1m expired")
     }
 
-    @Test func `bytes are told as a table needs them`() {
+    @Test func `byte counts are formatted for a table`() {
         #expect(ByteCount.text(0) == "0 B")
         #expect(ByteCount.text(9_000) == "9000 B")
         #expect(ByteCount.text(64 << 20) == "64 MiB")

@@ -15,7 +15,7 @@ import Testing
         LibraryFinding(LibraryFacts(.libssh, version: version, package: package), on: distribution).finding
     }
 
-    @Test func `the distribution's revision counts, since the version alone tells nothing`() {
+    @Test func `defects are checked against the distribution's revision`() {
         let old = self.libssh("0.10.6", .debian(name: "libssh-4", revision: "0.10.6-0+deb12u1"))
         #expect(old.grade == .wrong)
         #expect(old.says.contains("CVE-2025-5372") && old.says.contains("CVE-2026-59847"))
@@ -27,30 +27,30 @@ import Testing
         #expect(self.libssh("0.10.6", .debian(name: "libssh-4", revision: "0.10.6-0+deb12u3")).grade == .fine)
     }
 
-    @Test func `an old version of nobody's package may have been mended by whoever built it`() {
+    @Test func `an old unpackaged version is unknown because it may be patched`() {
         let finding = self.libssh("0.10.6", .none(file: "/opt/lib/libssh.so.4"))
         #expect(finding.grade == .unknown)
         #expect(finding.says.contains("/opt/lib/libssh.so.4"))
         #expect(self.libssh("0.10.6", .unknown(because: "dpkg-query is missing")).grade == .unknown)
     }
 
-    @Test func `another distribution's revisions are not measured with Debian 12's`() {
+    @Test func `another distribution's revisions are not compared with Debian 12's`() {
         let finding = self.libssh("0.11.2", .debian(name: "libssh-4", revision: "0.11.2-1"), on: Self.trixie)
         #expect(finding.grade == .unknown)
         #expect(finding.says.contains("CVE-2026-59847") && !finding.says.contains("CVE-2025-5372"))
     }
 
-    @Test func `a fix in a branch is in the later releases of that branch, and proves nothing of newer branches`() {
+    @Test func `a fix applies to later releases of its branch, but not to newer branches`() {
         #expect(self.libssh("0.11.5", .none(file: "f")).grade == .fine)
         #expect(self.libssh("0.11.6", .none(file: "f")).grade == .fine)
         #expect(self.libssh("0.12.0", .none(file: "f")).grade == .unknown)
     }
 
-    @Test func `a library that does not tell its version is unknown`() {
+    @Test func `a library without a version is unknown`() {
         #expect(self.libssh(nil, .unknown(because: "not loaded")).grade == .unknown)
     }
 
-    @Test func `a defect that cannot reach us is said and is no alarm`() {
+    @Test func `a defect that does not affect Selfheal is only a note`() {
         let facts = LibraryFacts(
             .sqlite,
             version: "3.40.1",
@@ -63,7 +63,7 @@ import Testing
         #expect(LibraryFinding(old, on: .debian12).finding.grade == .wrong)
     }
 
-    @Test func `every library of the table has defects, each with a place where it is fixed`() {
+    @Test func `every listed library has defects, each with a fixed version`() {
         for library in Library.allCases {
             #expect(KnownDefect.all.contains { $0.library == library })
         }
@@ -74,7 +74,7 @@ import Testing
         #expect(Set(KnownDefect.all.map(\.id)).count == KnownDefect.all.count)
     }
 
-    @Test func `the distribution is read from its own file`() {
+    @Test func `the distribution is read from os-release`() {
         let text = "NAME=\"Debian GNU/Linux\"\nVERSION_CODENAME=bookworm\nID=debian\n"
         #expect(Distribution(osRelease: text) == .debian12)
         #expect(Distribution(osRelease: "") == Distribution(id: "", codename: ""))

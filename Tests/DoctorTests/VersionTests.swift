@@ -12,7 +12,7 @@ import Testing
         "3.40.1-2", "3.40.1-2+deb12u2", "7.88.1-10", "7.88.1-10+deb12u4", "7.88.1-10+deb12u15", "1:0.1-1",
     ].map { DebianVersion($0) }
 
-    @Test func `revisions of packages stand in dpkg's order`() {
+    @Test func `package revisions sort in dpkg's order`() {
         for (index, version) in Self.inOrder.enumerated() {
             for later in Self.inOrder[(index + 1)...] {
                 #expect(version < later, "\(version) < \(later)")
@@ -22,20 +22,20 @@ import Testing
         }
     }
 
-    @Test func `leading zeros of a number do not count`() {
+    @Test func `leading zeros in a number are ignored`() {
         #expect(
             !(DebianVersion("1.02-1") < DebianVersion("1.2-1")) && !(DebianVersion("1.2-1") < DebianVersion("1.02-1"))
         )
     }
 
-    @Test func `a version is what a text begins with`() {
+    @Test func `a version is parsed from the start of a text`() {
         #expect(UpstreamVersion(of: "0.10.6/openssl/zlib")?.description == "0.10.6")
         #expect(UpstreamVersion(of: "3.40.1")?.numbers == [3, 40, 1])
         #expect(UpstreamVersion(of: "unknown") == nil)
         #expect(UpstreamVersion(of: "") == nil)
     }
 
-    @Test func `versions stand in the order of their numbers`() throws {
+    @Test func `versions sort numerically`() throws {
         let versions: [UpstreamVersion] = ["0.9.8", "0.10.6", "0.11.2", "0.11.10", "3.0", "3.0.1"]
         #expect(versions == versions.reversed().sorted())
     }

@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(arguments: Shipped.names)
-    func `a run that nobody disturbs ends, and the same seed gives the same`(name: String) async throws {
+    func `a run without faults finishes, and the same seed gives the same result`(name: String) async throws {
         let stage = try Shipped.stage(name)
         let first = await stage.run(Trial(seed: 1))
         #expect(first.violations.isEmpty, "\(first.violations)\n\(first.transcript.joined(separator: "\n"))")
@@ -41,7 +41,7 @@ import Testing
 
     // No action is repeated, lost or misreported, whichever job the engine crashes before.
     @Test(arguments: Shipped.names)
-    func `an engine that ends before any of its jobs does no harm`(name: String) async throws {
+    func `no invariant is violated by a crash before any job`(name: String) async throws {
         let stage = try Shipped.stage(name)
         let whole = await stage.run(Trial(seed: 1))
         let places = whole.places
@@ -55,7 +55,7 @@ import Testing
 
     // The same holds with two crashes, duplicate requests, reordered answers, torn writes and cancellations.
     @Test(arguments: Shipped.names)
-    func `bad luck that a seed draws does no harm`(name: String) async throws {
+    func `no invariant is violated by random faults`(name: String) async throws {
         let stage = try Shipped.stage(name)
         let jobs = try #require(await stage.run(Trial(seed: 1)).jobs.first)
         for seed in 1...Self.seeds {

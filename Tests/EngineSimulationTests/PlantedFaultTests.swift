@@ -24,7 +24,7 @@ import Testing
 
     // A canary that fails if these checks ever stop detecting faults.
     @Test(arguments: PlantedFault.allCases)
-    func `a fault in the engine is found, and told with as little bad luck as it takes`(
+    func `a planted engine bug is found and minimized to the fewest faults`(
         fault: PlantedFault
     ) async throws {
         let trials = try await Self.trials()

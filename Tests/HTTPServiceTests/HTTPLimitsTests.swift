@@ -33,14 +33,14 @@ import Testing
         ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1048577\r\n\r\n", "413"),
         ("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 900000000\r\n\r\nabc", "413"),
     ])
-    func `what is wrong, or could be understood in two ways, is refused`(text: String, status: String) async throws {
+    func `malformed or ambiguous requests are refused`(text: String, status: String) async throws {
         let served = try await Served()
         #expect(try await served.status(text) == status)
         #expect(served.paths == [])
         await served.server.stop()
     }
 
-    @Test func `a head is given up at its limits`() async throws {
+    @Test func `a request head over its limits is refused`() async throws {
         let served = try await Served()
         let long = String(repeating: "a", count: 17 << 10)
         // An unterminated header.
@@ -59,7 +59,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `a body in chunks has the same limit as any other`() async throws {
+    @Test func `a chunked body has the same size limit`() async throws {
         let served = try await Served(Self.limits { $0.bodyBytes = 10 })
         let head = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
         #expect(try await served.status("\(head)5\r\nabcde\r\n5\r\nabcde\r\n0\r\n\r\n") == "200")
@@ -68,7 +68,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `a body that ends in the middle reaches nobody`() async throws {
+    @Test func `a truncated body does not reach the handler`() async throws {
         let served = try await Served()
         for head in ["Content-Length: 10\r\n\r\n[{}", "Transfer-Encoding: chunked\r\n\r\n3\r\n[{}\r\n"] {
             let client = try RawClient(port: served.port)
@@ -80,7 +80,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `rubbish behind a request is refused after its answer`() async throws {
+    @Test func `garbage after a request is refused after the response`() async throws {
         let served = try await Served()
         let text = try await served.exchange("\(Self.get)\u{1}\u{2} rubbish\r\n\r\n\(Self.get)")
         #expect(text.hasPrefix("HTTP/1.1 200 "))
@@ -89,7 +89,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `random bytes are refused or waited for, and never taken for more than they are`() async throws {
+    @Test func `random bytes are never handled as a request`() async throws {
         let served = try await Served()
         for _ in 0..<50 {
             let client = try RawClient(port: served.port)
@@ -108,7 +108,7 @@ import Testing
         ("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 50000\r\n\r\n", "a"),
         ("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n", "1\r\na\r\n"),
     ])
-    func `who sends a request byte by byte is given up in time`(begin: String, drop: String) async throws {
+    func `a request sent byte by byte times out`(begin: String, drop: String) async throws {
         let served = try await Served(Self.limits { $0.requestTime = .milliseconds(500) })
         let client = try RawClient(port: served.port)
         client.send(begin)
@@ -125,7 +125,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `who begins a request and says no more is told that it took too long`() async throws {
+    @Test func `an incomplete request gets status 408`() async throws {
         let served = try await Served(Self.limits { $0.requestTime = .milliseconds(300) })
         for begin in ["GET / HTT", "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nabc"] {
             #expect(try await served.status(begin) == "408")
@@ -134,7 +134,7 @@ import Testing
     }
 
     @Test(arguments: ["", get])
-    func `who says nothing is hung up on`(first: String) async throws {
+    func `an idle client is disconnected`(first: String) async throws {
         let served = try await Served(Self.limits { $0.idleTime = .milliseconds(300) })
         let begin = ContinuousClock.now
         #expect(try await served.exchange(first).components("HTTP/1.1 ") == (first.isEmpty ? 0 : 1))
@@ -143,7 +143,7 @@ import Testing
     }
 
     /// With one slot, the second client is served after the first is disconnected.
-    @Test func `who does not read an answer is hung up on`() async throws {
+    @Test func `a client that does not read its response is disconnected`() async throws {
         let limits = Self.limits {
             $0.connections = 1
             $0.answerTime = .milliseconds(300)
@@ -159,7 +159,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `who keeps the connection after the last answer is hung up on`() async throws {
+    @Test func `a client that stays connected after the last response is disconnected`() async throws {
         let limits = Self.limits {
             $0.connections = 1
             $0.leaveTime = .milliseconds(100)
@@ -177,7 +177,7 @@ import Testing
     }
 
     // A client that only holds connections cannot lock others out.
-    @Test func `who comes when all places are taken gets that of the one that has asked for nothing for longest`()
+    @Test func `at the connection limit a new client evicts the longest idle one`()
         async throws
     {
         let served = try await Served(Self.limits { $0.connections = 3 })
@@ -199,7 +199,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `a hundred connections that never ask for anything keep nobody out`() async throws {
+    @Test func `a hundred idle connections do not block other clients`() async throws {
         let served = try await Served(Self.limits { $0.connections = 20 })
         let idle = try (0..<100).map { number in
             let client = try RawClient(port: served.port)

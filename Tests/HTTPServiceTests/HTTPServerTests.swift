@@ -34,7 +34,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `HEAD is answered by the head alone`() async throws {
+    @Test func `a HEAD response has no body`() async throws {
         let served = try await Served()
         let text = try await served.exchange("HEAD /x HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
         #expect(text.hasPrefix("HTTP/1.1 200 OK\r\n"))
@@ -43,7 +43,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `a body in chunks is taken`() async throws {
+    @Test func `a chunked body is accepted`() async throws {
         let served = try await Served()
         let text = try await served.exchange(
             "POST /c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n3\r\nabc\r\n2;a=b\r\nde\r\n0\r\n\r\n"
@@ -52,7 +52,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `who asks before sending is told to go on`() async throws {
+    @Test func `a client that expects 100 Continue gets it`() async throws {
         let served = try await Served()
         let client = try RawClient(port: served.port)
         client.send(
@@ -64,7 +64,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `a thousand requests at once are answered in their order`() async throws {
+    @Test func `a thousand pipelined requests are answered in order`() async throws {
         let served = try await Served()
         let requests = (1...1_000).map { "GET /\($0) HTTP/1.1\r\nHost: x\r\n\r\n" }.joined()
         let text = try await served.exchange("\(requests)GET /last HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
@@ -74,7 +74,7 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `who says that nothing more comes is answered`() async throws {
+    @Test func `a client that half-closes gets its response`() async throws {
         let served = try await Served()
         let client = try RawClient(port: served.port)
         client.send(Self.get)
@@ -83,14 +83,14 @@ import Testing
         await served.server.stop()
     }
 
-    @Test func `an old client is answered and hung up on`() async throws {
+    @Test func `an HTTP 1.0 client is answered and disconnected`() async throws {
         let served = try await Served()
         let text = try await served.exchange("GET /old HTTP/1.0\r\n\r\n")
         #expect(text.hasSuffix("GET /old "))
         await served.server.stop()
     }
 
-    @Test func `who waits for an answer gets it when the server stops`() async throws {
+    @Test func `pending responses are sent when the server stops`() async throws {
         let gate = Gate()
         let began = Gate()
         let server = try await HTTPServer.start(address: "127.0.0.1", port: 0) { _ in
@@ -111,7 +111,7 @@ import Testing
         await stopped
     }
 
-    @Test func `when the grace is over, the server stops all the same`() async throws {
+    @Test func `the server stops when the grace period ends`() async throws {
         let (began, never) = (Gate(), Gate())
         let server = try await HTTPServer.start(address: "127.0.0.1", port: 0) { _ in
             began.open()
@@ -125,7 +125,7 @@ import Testing
         #expect(await client.read().isEmpty)
     }
 
-    @Test func `the end of a server that nobody asked to end is noticed`() async throws {
+    @Test func `an unexpected server exit is detected`() async throws {
         let served = try await Served()
         let client = try RawClient(port: served.port)
         // Only existing connections are still served.
@@ -145,7 +145,7 @@ import Testing
     }
 
     // A client that arrives during shutdown loses its connection but does not crash the process.
-    @Test func `who comes while the port closes is hung up on`() async throws {
+    @Test func `a client that connects while the port closes is disconnected`() async throws {
         for _ in 0..<20 {
             let served = try await Served()
             let clients = try (0..<8).map { _ in try RawClient(port: served.port) }
@@ -159,7 +159,7 @@ import Testing
         }
     }
 
-    @Test func `who waits for the end of a server need not wait for ever`() async throws {
+    @Test func `waiting for the server to end can be cancelled`() async throws {
         let served = try await Served()
         let waiting = Task { await served.server.untilClosed() }
         waiting.cancel()
@@ -177,7 +177,7 @@ import Testing
         await second.stop()
     }
 
-    @Test func `a port that is taken, and an address that is none, are said`() async throws {
+    @Test func `a port in use and an invalid address are reported`() async throws {
         let served = try await Served()
         let taken = await #expect(throws: HTTPServerError.self) {
             try await HTTPServer.start(address: "127.0.0.1", port: served.port) { _ in HTTPAnswer(200, "") }

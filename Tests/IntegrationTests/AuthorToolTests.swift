@@ -17,7 +17,7 @@ extension IntegrationTests {
         }
 
         @Test(arguments: ["repair", "rolling", "report"])
-        func `a new runbook checks clean and proves clean, and nothing is overwritten`(kind: String) async throws {
+        func `a new runbook passes check and verify, and nothing is overwritten`(kind: String) async throws {
             try await Self.inFolder { folder in
                 let made = try await Selfheal.run("new", "mend_it", "--kind", kind, "--folder", folder)
                 #expect(made.status == 0, "\(made)")
@@ -32,14 +32,14 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a proof takes no more memory than it may`() async throws {
+        @Test func `verification respects the memory limit`() async throws {
             let runbook = "\(Selfheal.repository)/runbooks/zookeeper_quorum_loss.yaml"
             let proof = try await Selfheal.run("verify", "--memory", "1", runbook)
             #expect(proof.status == 1, "\(proof)")
             #expect(proof.output.contains("the memory limit was reached; raise it with --memory"), "\(proof)")
         }
 
-        @Test func `a proof in JSON has the mistakes of a runbook that cannot be proved`() async throws {
+        @Test func `the JSON output of verify includes the diagnostics of an invalid runbook`() async throws {
             try await Self.inFolder { folder in
                 try "runbook: mend\nsteps: []\n".write(toFile: "\(folder)/a.yaml", atomically: true, encoding: .utf8)
                 let proof = try await Selfheal.run("verify", "--format", "json", "\(folder)/a.yaml")
@@ -48,7 +48,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `what programs print is assumed by an option, too`() async throws {
+        @Test func `command output can be assumed with an option`() async throws {
             let text = """
                 runbook: halting
                 targets: { ensemble: { role: zookeeper } }
@@ -149,7 +149,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a runbook is drawn as SVG, or it is said which package is missing`() async throws {
+        @Test func `a runbook is drawn as SVG, or the missing package is named`() async throws {
             let runbook = "examples/first_runbook.yaml"
             let dot = try await Selfheal.run("graph", "--format", "dot", runbook)
             #expect(dot.status == 0 && dot.output.hasPrefix("digraph {"), "\(dot)")
@@ -166,7 +166,7 @@ extension IntegrationTests {
         }
 
         // The graph shows each step's enclosing list and the effects of a called runbook.
-        @Test func `a step is drawn in its own list, and a call with what it does`() async throws {
+        @Test func `a step is drawn in its own list, and a call with its actions`() async throws {
             try await Self.inFolder { folder in
                 let halt = """
                     runbook: halt
@@ -201,7 +201,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `the program explains itself wherever it is copied to`() async throws {
+        @Test func `explain works wherever the binary is copied`() async throws {
             try await Self.inFolder { folder in
                 let program = "\(folder)/selfheal"
                 try FileManager.default.copyItem(atPath: Selfheal.path, toPath: program)
@@ -224,7 +224,7 @@ extension IntegrationTests {
             #expect(old.status == 0 && old.output.contains("seed_failover_data_loss"), "\(old)")
         }
 
-        @Test func `public incidents are rehearsed in one table`() async throws {
+        @Test func `public incidents are simulated and shown in one table`() async throws {
             let table = try await Selfheal.run("incidents", "--only", "bitnami")
             #expect(table.status == 0, "\(table)")
             for part in ["what unguarded automation did", "bitnami_32542_empty_majority", "data loss"] {

@@ -38,7 +38,7 @@ extension IntegrationTests {
             }.joined()
 
         @Test(arguments: Self.cases)
-        func `a hostile file is refused at once, with its place`(hostile: Case) async throws {
+        func `a hostile file is refused quickly, with the position`(hostile: Case) async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             let path = try Selfheal.write("", "\(hostile.name).yaml", in: folder)
             defer { try? FileManager.default.removeItem(atPath: folder) }
@@ -52,7 +52,7 @@ extension IntegrationTests {
             #expect(took < .seconds(2))
         }
 
-        @Test func `a folder and a missing file are said to be that`() async throws {
+        @Test func `a directory and a missing file are reported as such`() async throws {
             let folder = try await Selfheal.run("check", "/tmp")
             #expect(folder.status == 1)
             #expect(folder.output.contains("is a directory"), "\(folder)")
@@ -61,7 +61,7 @@ extension IntegrationTests {
             #expect(missing.output.contains("no such file"), "\(missing)")
         }
 
-        @Test func `a runbook is held against the configuration that is checked with it`() async throws {
+        @Test func `a runbook is validated against the configuration that is checked with it`() async throws {
             let files = ["examples/selfheal.yaml", "examples/first_runbook.yaml", "runbooks/kraft_quorum_loss.yaml"]
             let alone = try await Selfheal.run("check", "runbooks/kraft_quorum_loss.yaml")
             #expect(alone.status == 0, "\(alone)")
@@ -71,7 +71,7 @@ extension IntegrationTests {
             #expect(check.output.contains("'controllers' is empty: no node has the role 'kraft_controller'"))
         }
 
-        @Test func `a scenario is checked as one`() async throws {
+        @Test func `a scenario is recognized and checked`() async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let scenarios = try FileManager.default.contentsOfDirectory(
@@ -90,7 +90,7 @@ extension IntegrationTests {
         }
 
         // Checking a shipped runbook, or one for both kinds of cluster, does not warn about cases that it handles.
-        @Test func `a selection that may be empty is no warning, and one that is answered neither`() async throws {
+        @Test func `a selection that may be empty or is answered gives no warning`() async throws {
             let names = [
                 "broker_disk_full", "cascade_failure", "restart_service", "rolling_restart_kafka",
                 "under_replicated_partitions",
@@ -122,7 +122,7 @@ extension IntegrationTests {
             #expect(alone.status == 0, "the warning takes a configuration: \(alone)")
         }
 
-        @Test func `what the configuration does not know is shown where it is written`() async throws {
+        @Test func `names missing from the configuration are reported at their position`() async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let text = """
@@ -143,7 +143,7 @@ extension IntegrationTests {
             )
         }
 
-        @Test func `a configuration that is not one is refused with its place`() async throws {
+        @Test func `an invalid configuration is refused with the position`() async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let path = try Selfheal.write("cluster: [\n", "selfheal.yaml", in: folder)

@@ -33,7 +33,7 @@ extension IntegrationTests {
             try await Selfheal.run(["config"] + words, environment: environment)
         }
 
-        @Test func `check looks at every file, and names what lacks its secret`() async throws {
+        @Test func `check reads every file and reports missing secrets`() async throws {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let fine = try await self.config("check", "--config", path)
@@ -100,7 +100,7 @@ extension IntegrationTests {
         }
 
         // The check finds what `serve` would refuse, and errors that occur only in another environment.
-        @Test func `check reads the watched runbooks, and what other environments change`() async throws {
+        @Test func `check reads the watched runbooks and the overrides of other environments`() async throws {
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let nodes = "cluster: { nodes: [{ name: a, host: a.example.com }] }\n"
             _ = try Selfheal.write("runbook: heal\nsteps: [{ id: a, nothing: {} }]\n", "heal.yaml", in: self.folder)
@@ -115,7 +115,7 @@ extension IntegrationTests {
         }
 
         @Test(arguments: ["RB0575", "RB0576"])
-        func `a window's names are checked, and the page's fix is one`(code: String) async throws {
+        func `a maintenance window's names are checked, and the documented fix works`(code: String) async throws {
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/diagnostics/\(code).md", encoding: .utf8)
             let parts = page.components(separatedBy: "```")
@@ -132,7 +132,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `check lays upon a configuration what the daemon does`() async throws {
+        @Test func `check applies the same overrides as the daemon`() async throws {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let fine = try await Selfheal.run("check", path)
@@ -148,7 +148,7 @@ extension IntegrationTests {
             #expect(wrong.status == 1 && wrong.output.contains("RB0534"), "\(wrong)")
         }
 
-        @Test func `a look by every monitor of a node says what each of them thinks`() async throws {
+        @Test func `probing all monitors of a node shows the result of each`() async throws {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let monitors = "monitoring.monitors=[socket, { name: page, http: { port: main } }]"
@@ -161,7 +161,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a plan for programs has the limits, and the first target that they would stop`() async throws {
+        @Test func `a JSON plan has the limits and the first target that they would block`() async throws {
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
             let nodes = (1...3).map { "{ name: n\($0), host: 127.0.0.\($0), ssh: { host_key: \"\(key)\" } }" }
@@ -200,7 +200,7 @@ extension IntegrationTests {
             return try #require(plan?["limits"] as? [String: Any], "\(outcome)")
         }
 
-        @Test func `who needs the store alone is not held up by a mistake elsewhere`() async throws {
+        @Test func `commands that need only the store ignore errors elsewhere in the configuration`() async throws {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             let people = ["--set", "people=[{ name: me, unix_user: \(NSUserName()) }]"]
@@ -223,7 +223,7 @@ extension IntegrationTests {
             #expect(right.status == 0 && right.output.contains("the file is wrong"), "\(right)")
         }
 
-        @Test func `a daemon takes up a change of any file, and keeps what it had when one is wrong`() async throws {
+        @Test func `the daemon reloads any changed file, and keeps its configuration on an error`() async throws {
             let path = try self.write()
             defer { try? FileManager.default.removeItem(atPath: self.folder) }
             _ = try Selfheal.write("https://127.0.0.1:1/x\n", "chat", in: self.folder)

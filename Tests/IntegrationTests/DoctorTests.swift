@@ -20,7 +20,7 @@ extension IntegrationTests {
             return String(try #require(line.firstMatch(of: pattern)?.output))
         }
 
-        @Test func `nothing is wrong in the practice cluster`() async throws {
+        @Test func `doctor finds no problems in the lab`() async throws {
             let before = self.lab.ledger
             let doctor = try await Selfheal.run("doctor", "--config", self.lab.configuration)
             #expect(doctor.status == 0, "\(doctor)")
@@ -31,7 +31,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger == before)
         }
 
-        @Test func `every check of every host is in the table and in the report for programs`() async throws {
+        @Test func `every check of every host is in the table and in the JSON report`() async throws {
             let text = try await Selfheal.run("doctor", "--config", self.lab.configuration)
             let head = try #require(text.output.split(separator: "\n").first { $0.hasPrefix("HOST ") }, "\(text)")
             let columns = ["NAME", "TCP", "KEY", "LOGIN", "SHELL", "NEEDS", "RECEIPTS", "SPACE", "CLOCK"]
@@ -52,7 +52,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `each thing that is wrong is named with what to do, and spoils no other`() async throws {
+        @Test func `each problem is reported with its fix, independently of the others`() async throws {
             let address = try self.part(of: "kafka1", /host: [0-9.]+,/)
             let key = try self.part(of: "kafka2", /host_key: "[^"]*"/)
             let line = try String(contentsOfFile: "\(self.lab.folder)/id_ed25519.pub", encoding: .utf8)
@@ -90,7 +90,7 @@ extension IntegrationTests {
             #expect(doctor.output.contains("\"problems\": 3"), "\(doctor)")
         }
 
-        @Test func `without a configuration the libraries are looked at`() async throws {
+        @Test func `the libraries are checked even without a configuration`() async throws {
             let names = ["libssh", "libcurl", "libyaml", "SQLite", "OpenSSL"]
             let text = try await Selfheal.run("doctor")
             for name in names {
@@ -115,7 +115,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `all that does not fit is told before anything starts`() async throws {
+        @Test func `all preflight problems are reported before anything starts`() async throws {
             let configuration = try self.lab.configuration("misfit")
             let runbook = try self.lab.runbook(
                 "misfit",
@@ -137,7 +137,7 @@ extension IntegrationTests {
             #expect(!FileManager.default.fileExists(atPath: "\(self.lab.folder)/store-misfit"))
         }
 
-        @Test func `a second run of a runbook waits for the first, and so does taking the cluster down`() async throws {
+        @Test func `an unfinished run blocks a second run of its runbook, and lab down`() async throws {
             let configuration = try self.lab.configuration("twice")
             let runbook = try self.lab.runbook(
                 "twice",
@@ -166,7 +166,7 @@ extension IntegrationTests {
             _ = try await third.end()
         }
 
-        @Test func `a cluster on which an engine is at work is not taken down`() async throws {
+        @Test func `a lab with a running engine is not taken down`() async throws {
             let runbook = try self.lab.runbook(
                 "held",
                 """
@@ -185,17 +185,17 @@ extension IntegrationTests {
         }
 
         @Test(arguments: [(["chek"], "selfheal check"), (["lab", "upp"], "selfheal lab up")])
-        func `a command that is misspelt is guessed`(words: [String], meant: String) async throws {
+        func `a misspelled command gets a suggestion`(words: [String], meant: String) async throws {
             let outcome = try await Selfheal.run(words)
             #expect(outcome.status == 2 && outcome.complaint.contains("did you mean '\(meant)'?"), "\(outcome)")
         }
 
-        @Test func `a configuration is checked as one`() async throws {
+        @Test func `a configuration is recognized and checked`() async throws {
             let check = try await Selfheal.run("check", self.lab.configuration)
             #expect(check.status == 0 && check.complaint.contains("a configuration, 6 nodes, no errors"), "\(check)")
         }
 
-        @Test func `where there is no practice cluster the hint names the folder`() async throws {
+        @Test func `the hint for a missing lab names the directory`() async throws {
             let status = try await Selfheal.run("lab", "status", "--folder", "/tmp/no-lab-here")
             #expect(status.status == 2 && status.complaint.contains("lab up --folder /tmp/no-lab-here"), "\(status)")
         }

@@ -56,7 +56,7 @@ import Testing
         }
     }
 
-    @Test func `the functions of runbooks are there`() async throws {
+    @Test func `the runbook functions are available`() async throws {
         let nodes =
             "nodes: [{voter: true, epoch: 1, zxid: 7}, {voter: true, epoch: 2, zxid: 3}, {voter: true, epoch: 0, zxid: 9}]\n"
         let path = try Selfheal.write(nodes, "nodes.yaml", in: Self.folder)
@@ -64,8 +64,7 @@ import Testing
         #expect(outcome.status == 0 && outcome.output.hasPrefix("[2, 3]\n"), "\(outcome)")
     }
 
-    @Test func `names come from a file, plain or with their types, and what is printed can be read again`() async throws
-    {
+    @Test func `variables are read from a file, plain or typed, and the output round-trips`() async throws {
         let plain = try Selfheal.write(
             "nodes: [{name: zk1, serving: true}, {name: zk2, serving: false}]\nlimit: 1\nshare: 0.5\n",
             "plain.yaml",
@@ -91,12 +90,12 @@ import Testing
         #expect(again.output == "true\nbool\n", "\(again)")
     }
 
-    @Test func `an expression can be sent in, with what no argument can hold`() async throws {
+    @Test func `an expression can be read from standard input`() async throws {
         let outcome = try await Selfheal.run("eval", "-", input: "size(b'a\0b') +\n  1\n")
         #expect(outcome.output == "4\nint\n", "\(outcome)")
     }
 
-    @Test func `time zones are those of the system`() async throws {
+    @Test func `time zones come from the system`() async throws {
         let summer = "timestamp('2024-07-01T22:30:00Z')"
         let expression = "[\(summer).getHours('Europe/Berlin'), \(summer).getMinutes('Asia/Kathmandu')]"
         #expect(try await Selfheal.run("eval", expression).output == "[0, 15]\nlist(int)\n")
@@ -112,7 +111,7 @@ import Testing
         #expect(reached.complaint.contains("RB0310"))
     }
 
-    @Test func `a mistake is a diagnostic, and the status is 1`() async throws {
+    @Test func `an error is a diagnostic, and the exit status is 1`() async throws {
         let wrong = try await Selfheal.run("eval", "1 + 'a'")
         #expect(wrong.status == 1)
         #expect(wrong.output.isEmpty)

@@ -45,19 +45,19 @@ extension IntegrationTests {
             #expect(self.lab.ledger == before, sourceLocation: sourceLocation)
         }
 
-        @Test func `a host whose key is not pinned is not spoken to`() async throws {
+        @Test func `a host whose key is not pinned is refused`() async throws {
             let key = try self.broker(/host_key: "[^"]*"/)
             try await self.expectNothingDone("unknown-key", replacing: [", " + key: ""], says: "host key")
         }
 
-        @Test func `a host whose key has changed is not spoken to`() async throws {
+        @Test func `a host whose key has changed is refused`() async throws {
             let key = try self.broker(/host_key: "[^"]*"/)
             let line = try String(contentsOfFile: "\(self.lab.folder)/id_ed25519.pub", encoding: .utf8)
             let other = line.split(separator: " ").prefix(2).joined(separator: " ")
             try await self.expectNothingDone("changed-key", replacing: [key: "host_key: \"\(other)\""], says: "key")
         }
 
-        @Test func `a key that the host refuses is said to be refused`() async throws {
+        @Test func `a key that the host rejects is reported`() async throws {
             let path = "\(self.lab.folder)/other-key"
             let keygen = Process()
             keygen.executableURL = URL(fileURLWithPath: "/usr/bin/ssh-keygen")
@@ -72,7 +72,7 @@ extension IntegrationTests {
             )
         }
 
-        @Test func `a host that does not listen is said not to`() async throws {
+        @Test func `a host that does not listen is reported`() async throws {
             let host = try self.broker(/host: [0-9.]+/)
             try await self.expectNothingDone(
                 "no-listener",
@@ -92,7 +92,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger == before)
         }
 
-        @Test func `a service that the inventory does not know is refused before anything is sent`() async throws {
+        @Test func `a service missing from the inventory is refused before anything is sent`() async throws {
             let configuration = try self.lab.configuration("no-service")
             let runbook = try self.lab.runbook(
                 "no-service",
@@ -146,7 +146,7 @@ extension IntegrationTests {
 
         // MARK: Disks
 
-        @Test func `a store that cannot be made is named`() async throws {
+        @Test func `a store that cannot be created is named`() async throws {
             let file = try Selfheal.write("", "not-a-folder", in: self.lab.folder)
             let configuration = try self.lab.configuration(
                 "no-store",
@@ -159,7 +159,7 @@ extension IntegrationTests {
         }
 
         @Test(.enabled(if: geteuid() == 0, "only root can mount a disk that is soon full"))
-        func `a full disk stops the run before the next act, and the run goes on when there is room`() async throws {
+        func `a full disk stops the run before the next action, and the run can resume later`() async throws {
             let disk = "\(self.lab.folder)/small-disk"
             try FileManager.default.createDirectory(atPath: disk, withIntermediateDirectories: true)
             guard mount("tmpfs", disk, "tmpfs", 0, "size=2m") == 0 else {

@@ -121,7 +121,7 @@ extension IntegrationTests {
             #expect(try String(contentsOfFile: touched, encoding: .utf8) == "touched\n")
         }
 
-        @Test func `a second Ctrl-C leaves the run to be resumed, and the cancel is not forgotten`() async throws {
+        @Test func `a second Ctrl-C leaves the run resumable, and the cancellation is kept`() async throws {
             let configuration = try self.lab.configuration("twice")
             let engine = try await self.run("twice", configuration, isStubborn: true)
             let pid = try self.pid("twice")
@@ -136,7 +136,7 @@ extension IntegrationTests {
             #expect(!self.lives(pid))
         }
 
-        @Test func `a command goes on without its engine, and the next engine waits for it`() async throws {
+        @Test func `a command survives its engine, and the next engine waits for it`() async throws {
             let configuration = try self.lab.configuration("orphan")
             let engine = try await self.run("orphan", configuration)
             let pid = try self.pid("orphan")
@@ -154,7 +154,9 @@ extension IntegrationTests {
         }
 
         @Test(arguments: [true, false])
-        func `what leaves no receipt is in doubt after a crash, and a person settles it`(happened: Bool) async throws {
+        func `a command without a receipt is in doubt after a crash until an operator settles it`(
+            happened: Bool
+        ) async throws {
             let name = "doubt-\(happened)"
             let configuration = try self.lab.configuration(name)
             let runbook = try self.staying(name, repeats: "never")
@@ -198,8 +200,7 @@ extension IntegrationTests {
         }
 
         // Cancelling must not hide that a command may still be running.
-        @Test func `what a cancelled run left in doubt is shown, holds the next run back, and is settled`() async throws
-        {
+        @Test func `a cancelled run's command in doubt is shown, and blocks the next run until settled`() async throws {
             let name = "hidden"
             let configuration = try self.lab.configuration(name)
             let runbook = try self.staying(name, repeats: "never")

@@ -45,7 +45,7 @@ extension IntegrationTests {
             vim.cmd('write')
             """
 
-        @Test func `a runbook is mended in Neovim`() async throws {
+        @Test func `a runbook is fixed in Neovim`() async throws {
             let folder = "/tmp/selfheal-neovim-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let page = try String(contentsOfFile: "\(Selfheal.repository)/docs/editors.md", encoding: .utf8)

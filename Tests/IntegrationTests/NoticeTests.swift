@@ -18,7 +18,7 @@ extension IntegrationTests {
             let bodies: Mutex<[String]> = Mutex([])
         }
 
-        @Test func `mail and webhook really arrive, and a channel that fails is said to`() async throws {
+        @Test func `mail and webhook are delivered, and a failing channel is reported`() async throws {
             let sink = try MailSink()
             defer { sink.stop() }
             let received = Received()

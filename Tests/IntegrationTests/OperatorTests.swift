@@ -37,7 +37,7 @@ extension IntegrationTests {
             return try #require(list?.first?["run"] as? String)
         }
 
-        @Test func `approvals from other processes reach the engine, and each person counts once`() async throws {
+        @Test func `approvals from other processes reach the engine, and each approver counts once`() async throws {
             let (engine, configuration) = try await self.atGate("approvals")
             let run = try await self.runID(configuration)
             let before = self.lab.ledger.count
@@ -65,7 +65,7 @@ extension IntegrationTests {
             #expect(late.status == 1)
         }
 
-        @Test func `speaking for others has to be switched on, and strangers are refused`() async throws {
+        @Test func `acting for another user must be enabled, and unknown users are refused`() async throws {
             let (engine, configuration) = try await self.atGate(
                 "strangers",
                 [
@@ -88,7 +88,7 @@ extension IntegrationTests {
             #expect(try await engine.end().status == 1)
         }
 
-        @Test func `a second engine is refused, and told who holds the store`() async throws {
+        @Test func `a second engine is refused with the process that holds the store`() async throws {
             let (engine, configuration) = try await self.atGate("second")
             let second = try await Selfheal.run(
                 "run",
@@ -111,7 +111,7 @@ extension IntegrationTests {
             #expect(end.output.contains("cancelled"))
         }
 
-        @Test func `a store that no engine holds takes votes and cancels, and a run that ended takes none`()
+        @Test func `votes and cancels work without an engine, but not on a finished run`()
             async throws
         {
             let before = self.lab.ledger.count
@@ -157,7 +157,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger.count == before)
         }
 
-        @Test func `what was approved while no engine ran is done when one resumes`() async throws {
+        @Test func `an approval given without an engine takes effect on resume`() async throws {
             let (engine, configuration) = try await self.atGate("later")
             let run = try await self.runID(configuration)
             engine.signal(SIGKILL)
@@ -172,7 +172,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger.dropFirst(before) == ["kafka1 kafka restart"])
         }
 
-        @Test func `an unknown run is said to be that`() async throws {
+        @Test func `an unknown run is reported`() async throws {
             let (engine, configuration) = try await self.atGate("unknown")
             let unknown = try await Selfheal.run("cancel", "nope", "--config", configuration)
             #expect(unknown.status != 0)

@@ -13,7 +13,7 @@ import Testing
         (["--seed", "-1"], "-1"), (["--runs", "-1"], "--runs must be from 1"),
         (["--jobs", "-2", "--runs", "10"], "--jobs must be from 1"),
     ])
-    func `a number that cannot be is refused as a number`(words: [String], complaint: String) async throws {
+    func `an out-of-range number is refused`(words: [String], complaint: String) async throws {
         let outcome = try await Selfheal.run(["simulate", Self.runbook] + Self.scenario + words)
         #expect(outcome.status == 2, "\(outcome)")
         #expect(outcome.complaint.contains(complaint), "\(outcome)")

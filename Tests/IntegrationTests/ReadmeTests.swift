@@ -63,11 +63,12 @@ import Testing
         return words + [word]
     }
 
-    @Test(arguments: pages) func `there is something shown`(page: String) {
+    @Test(arguments: pages) func `each page shows at least one command`(page: String) {
         #expect(Self.shown.contains { $0.page == page })
     }
 
-    @Test(arguments: shown) func `a command prints what its page says, in that order`(shown: Shown) async throws {
+    @Test(arguments: shown) func `a command prints the output that its page shows, in order`(shown: Shown) async throws
+    {
         let outcome = try await Selfheal.run(shown.words)
         var rest = outcome.output + outcome.complaint
         for line in shown.lines {
@@ -82,7 +83,7 @@ import Testing
         #expect(page.contains("```yaml\n\(file)```"))
     }
 
-    @Test(arguments: ["README.md", "docs/tutorial.md"]) func `the heart of the first runbook is the file's`(
+    @Test(arguments: ["README.md", "docs/tutorial.md"]) func `the excerpt of the first runbook matches its file`(
         path: String
     ) throws {
         let page = try String(contentsOfFile: "\(Selfheal.repository)/\(path)", encoding: .utf8)

@@ -50,14 +50,14 @@ extension IntegrationTests {
             try await body(folder, ["replay", "\(name)", "--config", configuration])
         }
 
-        @Test func `what only reads the store is not held up by a mistake elsewhere`() async throws {
+        @Test func `replay ignores errors elsewhere in the configuration`() async throws {
             try await Self.afterOneRun { _, words in
                 let replay = try await Selfheal.run(words + ["--set", "monitoring.intervall=5s"])
                 #expect(replay.status == 0 && replay.complaint.contains("RB0102"), "\(replay)")
             }
         }
 
-        @Test func `a run is decided again as it was, with what was seen beside it`() async throws {
+        @Test func `a replay repeats the run's decisions and shows the recorded observations`() async throws {
             try await Self.afterOneRun { _, words in
                 let text = try await Selfheal.run(words)
                 #expect(text.status == 0, "\(text)")
@@ -74,7 +74,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a changed runbook has the run's parameters, and is followed until it wants to know more`()
+        @Test func `a changed runbook replays with the run's parameters until it needs unrecorded data`()
             async throws
         {
             try await Self.afterOneRun { folder, words in
@@ -108,7 +108,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `what cannot be replayed is refused with the place and the cure`() async throws {
+        @Test func `a run that cannot be replayed is refused with the position and the fix`() async throws {
             try await Self.afterOneRun { folder, words in
                 let unknown = try await Selfheal.run(["replay", "nope"] + words.dropFirst(2))
                 #expect(unknown.status == 1 && unknown.complaint.contains("no run 'nope'"), "\(unknown)")
@@ -131,7 +131,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a run that an engine is still driving is replayed as far as it is recorded`() async throws {
+        @Test func `a run in progress is replayed as far as it is recorded`() async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             defer { try? FileManager.default.removeItem(atPath: folder) }
             let text = Self.runbook.replacingOccurrences(of: "pause: 1s", with: "pause: 10m")

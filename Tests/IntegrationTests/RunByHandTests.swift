@@ -44,7 +44,7 @@ extension IntegrationTests {
             _ = try await daemon.end()
         }
 
-        @Test func `the daemon carries out what a person asks for, and they look on`() async throws {
+        @Test func `the daemon executes a manual run, and the caller follows its progress`() async throws {
             let configuration = try self.lab.configuration("hand")
             let daemon = try await self.serve(configuration)
             let runbook = try self.lab.runbook(
@@ -73,7 +73,8 @@ extension IntegrationTests {
             try await self.end(daemon)
         }
 
-        @Test func `a gate is answered from elsewhere, Ctrl-C cancels, and a second run is refused`() async throws {
+        @Test func `a gate is approved from another process, Ctrl-C cancels, and a second run is refused`() async throws
+        {
             let configuration = try self.lab.configuration("gates")
             let daemon = try await self.serve(configuration)
             let steps = """

@@ -137,7 +137,7 @@ extension IntegrationTests {
         }
 
         @Test(arguments: ["file", "environment"])
-        func `a planted secret is found nowhere but where it was sent`(place: String) async throws {
+        func `a planted secret appears only where it was sent`(place: String) async throws {
             let received = Received()
             let server = try ScriptedServer { connection, _ in
                 if let request = connection.request() {

@@ -7,7 +7,7 @@ import Testing
 extension IntegrationTests {
     @Suite struct StoryTests {
         @Test(arguments: ["quorum", "data"])
-        func `the whole story is told unattended, and nothing is left behind`(story: String) async throws {
+        func `the demo runs unattended and leaves nothing behind`(story: String) async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             let demo = try await Selfheal.run("lab", "demo", "--story", story, "--take-down", "--folder", folder)
             #expect(demo.status == 0, "\(demo)")

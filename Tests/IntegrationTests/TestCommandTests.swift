@@ -36,7 +36,7 @@ extension IntegrationTests {
             try await body(folder)
         }
 
-        @Test func `tests that pass, that fail, and that are wrong end with 0, 1 and 2`() async throws {
+        @Test func `passing, failing and invalid tests exit with 0, 1 and 2`() async throws {
             try await Self.inFolder { folder in
                 let path = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
                 // The test file, its runbook and its directory all select the same tests.
@@ -60,7 +60,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `what is not there is asked wrongly, with the place and the cure`() async throws {
+        @Test func `missing tests are a usage error with the path and the fix`() async throws {
             try await Self.inFolder { folder in
                 let none = try await Selfheal.run("test", folder)
                 #expect(none.status == 2 && none.complaint.contains("no '*.test.yaml'"), "\(none)")
@@ -75,7 +75,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a transition that nobody walked fails a strict test alone`() async throws {
+        @Test func `an uncovered transition fails only in strict mode`() async throws {
             try await Self.inFolder { folder in
                 let more =
                     Self.runbook + "on_failure:\n  - id: tell\n    notify: { channels: [oncall], message: alas }\n"
@@ -92,7 +92,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `the report for programs is JSON`() async throws {
+        @Test func `the report is available as JSON`() async throws {
             let tested = try await Selfheal.run("test", "--format", "json", "examples/first_runbook.yaml")
             #expect(tested.status == 0, "\(tested)")
             let report = try JSONSerialization.jsonObject(with: Data(tested.output.utf8)) as? [String: Any]
@@ -100,7 +100,7 @@ extension IntegrationTests {
             #expect(report?["never_walked"] as? Int == 0)
         }
 
-        @Test func `a runbook that is called, and a new file of tests, are watched, too`() async throws {
+        @Test func `called runbooks and new test files are watched too`() async throws {
             try await Self.inFolder { folder in
                 _ = try Selfheal.write(Self.tests("succeeded"), "pause.test.yaml", in: folder)
                 let caller = Self.runbook.replacing("pause: 1s", with: "call: { runbook: inner.yaml }")
@@ -143,7 +143,7 @@ extension IntegrationTests {
         private static let scenario = "examples/scenarios/quorum_down.yaml"
         private static let runbook = "runbooks/zookeeper_quorum_loss.yaml"
 
-        @Test func `many rehearsals show the distribution, the same each time`() async throws {
+        @Test func `repeated simulations show a deterministic distribution`() async throws {
             let words = ["simulate", Self.runbook, "--scenario", Self.scenario, "--runs", "20"]
             let first = try await Selfheal.run(words)
             #expect(first.status == 0 && first.output.contains("successful    20 (100.0 %)"), "\(first)")
@@ -154,7 +154,7 @@ extension IntegrationTests {
             #expect(compared.status == 0 && compared.output.contains("\nP95"), "\(compared)")
         }
 
-        @Test func `the output and the picture are the same whatever the number of cores`() async throws {
+        @Test func `the output and the chart do not depend on the number of cores`() async throws {
             let folder = "/tmp/selfheal-it-\(UUID().uuidString.prefix(8))"
             try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(atPath: folder) }
@@ -174,7 +174,7 @@ extension IntegrationTests {
             #expect(nowhere.status == 2 && nowhere.complaint.contains("cannot be written"), "\(nowhere)")
         }
 
-        @Test func `numbers that make no sense are asked wrongly`() async throws {
+        @Test func `invalid numbers are a usage error`() async throws {
             for words in [
                 ["--runs", "0"], ["--compare", Self.runbook], ["--svg", "x.svg"], ["--runs", "2", "--jobs", "0"],
             ] {

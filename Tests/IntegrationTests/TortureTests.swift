@@ -27,7 +27,7 @@ extension IntegrationTests {
         // Nothing is repeated, lost or misreported. `scripts/torture` compares the journal with the ledgers of a lab
         // cluster whose engine is killed at random, and of hosts with each known fault. The engine for those hosts is
         // also killed after each of its records.
-        @Test func `whatever is killed, cut, frozen, rebooted or full, what we say is what happened`() throws {
+        @Test func `reports match reality after kills, link cuts, freezes, reboots and full disks`() throws {
             let outcome = try self.torture("4", "--hosts", "1", "--records", "hosts")
             #expect(outcome.status == 0, "\(outcome.text)")
             #expect(outcome.text.contains("Acts repeated, lost or misreported: none"), "\(outcome.text)")

@@ -59,7 +59,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a real Prometheus scrapes the daemon, and tells it of load that a heal waits for`() async throws {
+        @Test func `a real Prometheus scrapes the daemon, and its load metric delays a run`() async throws {
             let page = """
                 node_cpu_seconds_total{mode="idle"} 1
                 node_memory_MemAvailable_bytes 5
@@ -109,7 +109,7 @@ extension IntegrationTests {
         }
 
         @Test(arguments: [("", "limit per run is 10"), ("touch: { per_run: 11 }", "ended as succeeded")])
-        func `what a trigger starts changes ten targets, unless more are allowed`(
+        func `a triggered run changes at most ten targets unless more are allowed`(
             watch: String,
             end: String
         ) async throws {
@@ -122,7 +122,7 @@ extension IntegrationTests {
             try await daemon.writes(end)
         }
 
-        @Test func `no limit of the command line is dropped, and a broken file keeps nobody from freezing`()
+        @Test func `no command-line limit is ignored, and a broken file does not prevent a freeze`()
             async throws
         {
             let configuration = try self.configure()
@@ -139,7 +139,7 @@ extension IntegrationTests {
             try await daemon.writes("an edit went wrong")
         }
 
-        @Test func `the log has the level that is said, a full one is put aside, and a change is live`() async throws {
+        @Test func `the log has the configured level, is rotated when full, and is reconfigured live`() async throws {
             let full = String(repeating: "-", count: 1 << 20)
             let log = try Selfheal.write(full, "log", in: self.folder)
             _ = try Selfheal.write("older", "log.1", in: self.folder)

@@ -86,7 +86,7 @@ extension IntegrationTests {
             return broker
         }
 
-        @Test func `a node that goes up and down is held to be unknown, and nothing starts for it`() async throws {
+        @Test func `a flapping node counts as unknown and triggers nothing`() async throws {
             let ports = try Self.freePorts(3)
             let configuration = try self.configuration(ports, "  flap: { changes: 3, within: 10m }")
             let runbook = try self.write(
@@ -137,7 +137,7 @@ extension IntegrationTests {
 
         // In an alert storm, runs stay within the limit, notifications stay few, rejected alerts get an explicit error,
         // and memory is bounded.
-        @Test func `a storm of alerts starts what the limit allows, is told in a few messages and costs little`()
+        @Test func `an alert storm respects the run limit, sends few notifications and costs little`()
             async throws
         {
             let port = try #require(try Self.freePorts(1).first)
@@ -209,7 +209,7 @@ extension IntegrationTests {
         // A daemon that can no longer persist anything does not pretend to keep monitoring. The test fills the store's
         // disk and then sends an alert that must be persisted.
         @Test(.enabled(if: geteuid() == 0, "only root can mount a disk that is soon full"))
-        func `a full disk ends the daemon, which says why, and the next one goes on`() async throws {
+        func `a full disk stops the daemon with the reason, and the next daemon continues`() async throws {
             let store = "\(self.folder)/store"
             try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: true)
             guard mount("tmpfs", store, "tmpfs", 0, "size=2m,mode=700") == 0 else {
@@ -271,7 +271,7 @@ extension IntegrationTests {
         // When the daemon loses its own network, every node appears down. It must take no action and report that once.
         // The daemon and nodes run in their own network namespace, whose loopback interface goes down and comes back.
         @Test(.enabled(if: geteuid() == 0 && access("/usr/sbin/ip", X_OK) == 0, "only root can make a network"))
-        func `cut off from everything it does nothing, and says so once`() async throws {
+        func `an isolated daemon takes no action and reports that once`() async throws {
             let ports = [19_091, 19_092, 19_093]
             let configuration = try self.configuration(ports, interval: "interval: 3s, timeout: 2900ms")
             let runbook = try self.write(

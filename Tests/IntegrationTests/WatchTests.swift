@@ -51,7 +51,7 @@ extension IntegrationTests {
             return try #require(list?.first?["run"] as? String)
         }
 
-        @Test func `a failure is seen, asked about, outlives the daemon's death, and is healed`() async throws {
+        @Test func `a failure is detected, awaits approval across a daemon crash, and is fixed`() async throws {
             let configuration = try self.lab.configuration("watch")
             let runbook = try self.runbook("start_brokers", autonomy: "approve")
             let first = try Running(["serve", runbook, "--config", configuration])
@@ -93,8 +93,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test func `a freeze holds everything back, and what still is broken is healed when it is lifted`() async throws
-        {
+        @Test func `a freeze holds all runs, and remaining failures are fixed when it is lifted`() async throws {
             let configuration = try self.lab.configuration("frozen")
             let runbook = try self.runbook("start_at_once", autonomy: "automatic")
             let frozen = try await Selfheal.run("freeze", "--because", "a change", "--config", configuration)
@@ -116,7 +115,7 @@ extension IntegrationTests {
             _ = try await daemon.end()
         }
 
-        @Test func `a run in the foreground sends nothing while there is a freeze`() async throws {
+        @Test func `a foreground run sends nothing during a freeze`() async throws {
             let configuration = try self.lab.configuration("cold")
             _ = try await Selfheal.run("freeze", "--reason", "an exercise", "--config", configuration)
             let before = self.lab.ledger.count
@@ -131,7 +130,7 @@ extension IntegrationTests {
             #expect(self.lab.ledger.count == before)
         }
 
-        @Test func `what cannot be watched is said before anything is`() async throws {
+        @Test func `a runbook that cannot be watched is reported at startup`() async throws {
             let configuration = try self.lab.configuration("misfit")
             let runbook = try self.lab.runbook("untriggered", Self.steps)
             let serve = try await Selfheal.run("serve", runbook, "--config", configuration)

@@ -50,7 +50,7 @@ extension IntegrationTests {
             _ = try await daemon.end()
         }
 
-        @Test func `the same again within the hour is asked about, and the third time refused`() async throws {
+        @Test func `a second failure within the hour needs approval, and a third is refused`() async throws {
             let configuration = try self.lab.configuration("again")
             let steps = """
                   - id: start_it
@@ -104,7 +104,7 @@ extension IntegrationTests {
             #expect(started.status == 0, "\(started)")
         }
 
-        @Test func `two that are down are not healed by what expects one`() async throws {
+        @Test func `a runbook that expects one failed node does not act on two`() async throws {
             let configuration = try self.lab.configuration("two")
             let steps = """
                   - id: start_the_one
@@ -126,7 +126,7 @@ extension IntegrationTests {
 
         // If the daemon is killed during an action, the action continues and runs once, and the next daemon finishes
         // the run.
-        @Test func `a daemon that is killed in the middle of healing is followed by one that ends it`() async throws {
+        @Test func `the next daemon finishes the run of a daemon that was killed`() async throws {
             let configuration = try self.lab.configuration("killed")
             let marks = "\(self.lab.folder)/marks"
             let steps = """
@@ -171,7 +171,7 @@ extension IntegrationTests {
 
         // With the shipped runbook and responding brokers, most brokers fail, an operator approves, and they are
         // restarted one at a time, each validated before the next.
-        @Test func `most brokers fall, and are brought back one at a time`() async throws {
+        @Test func `most brokers fail and are restarted one at a time`() async throws {
             let changes = [
                 ("default: 30s", "default: 1s"), ("default: 120s", "default: 3s"), ("for: 15s", "for: 2s"),
                 ("every: 10s", "every: 1s"), ("fresh: 5s", "fresh: 20s"),

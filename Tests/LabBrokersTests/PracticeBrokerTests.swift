@@ -58,7 +58,7 @@ import Testing
         return await probe.ask([.metadata, .replication], using: self.prober)
     }
 
-    @Test func `whole, without one, and with it again`() async throws {
+    @Test func `the facts follow a cluster that loses and regains a broker`() async throws {
         var (brokers, places) = try self.start(3)
         defer {
             for broker in brokers.values {
@@ -85,8 +85,7 @@ import Testing
         #expect(try await self.ask(2, places).controller == true)
     }
 
-    @Test func `with most of five gone, partitions are offline, and come back one broker after the other`() async throws
-    {
+    @Test func `losing most of five brokers takes partitions offline until the brokers return`() async throws {
         var (brokers, places) = try self.start(5)
         defer {
             for broker in brokers.values {
@@ -112,7 +111,7 @@ import Testing
         #expect(last.underReplicated == 0 && last.brokers == 5)
     }
 
-    @Test func `an id is given once, and a place that is taken refuses`() throws {
+    @Test func `a duplicate id and an address in use are refused`() throws {
         let (brokers, places) = try self.start(1)
         defer { try? FileManager.default.removeItem(atPath: self.folder) }
         let taken = #expect(throws: BrokerRegistry.Refusal.self) { try LabBroker(self.setting(1, places)) }
@@ -128,7 +127,7 @@ import Testing
         #expect(BrokerRegistry(folder: self.folder, brokers: [1, 2]).alive.isEmpty)
     }
 
-    @Test func `what is no request is hung up on, and the others are served on`() async throws {
+    @Test func `a malformed request is disconnected, and other clients are still served`() async throws {
         let (brokers, places) = try self.start(1)
         defer {
             brokers[1]?.stop()

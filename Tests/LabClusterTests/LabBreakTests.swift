@@ -44,7 +44,7 @@ extension LabTests {
             }
         }
 
-        @Test func `a broker that is killed leaves the ensemble as it is, and is started again`() async throws {
+        @Test func `a killed broker does not affect the ensemble, and is restarted`() async throws {
             var options = Lab.options
             options.brokers = 2
             try await Lab.with(options) { cluster in
@@ -70,7 +70,7 @@ extension LabTests {
         // A partition is visible from outside but does not affect the hosts. With a login open, connections to both
         // ports of a partitioned host time out. Its processes, including the login, survive and serve again once the
         // partition is healed.
-        @Test func `a cut majority is silent, alive and unharmed`() async throws {
+        @Test func `a partitioned majority is unreachable but keeps running with its data`() async throws {
             try await Lab.with { cluster in
                 let before = try await cluster.status()
                 async let login = cluster.ssh("zk3", "until [ -e $HOME/healed ]; do sleep 0.05; done; echo still here")
@@ -115,7 +115,7 @@ extension LabTests {
             }
         }
 
-        @Test func `a member with spoiled snapshots does not start`() async throws {
+        @Test func `a member with corrupt snapshots does not start`() async throws {
             try await Lab.with { cluster in
                 try await cluster.breakNow(.disk, members: ["zk1"])
                 try await cluster.wait(for: .degraded) { $0.members[0].disk?.verdict.word == "damaged" }
@@ -138,7 +138,7 @@ extension LabTests {
             }
         }
 
-        @Test func `what was broken is remembered in order, and an unknown member is refused`() async throws {
+        @Test func `injected faults are recorded in order, and an unknown member is refused`() async throws {
             try await Lab.with { cluster in
                 let error = await #expect(throws: LabError.self) {
                     try await cluster.breakNow(.member, members: ["zk9"])

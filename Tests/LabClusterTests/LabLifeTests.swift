@@ -14,7 +14,7 @@ struct LabTests {}
 
 extension LabTests {
     @Suite struct LabLifeTests {
-        @Test func `a new lab is healthy and a second one is refused in its place`() async throws {
+        @Test func `a new lab is healthy, and a second lab in the same directory is refused`() async throws {
             var options = Lab.options
             options.brokers = 3
             try await Lab.with(options) { cluster in
@@ -36,7 +36,7 @@ extension LabTests {
             }
         }
 
-        @Test func `another process finds the lab by its folder`() async throws {
+        @Test func `another process finds the lab by its directory`() async throws {
             try await Lab.with { cluster in
                 let found = try LabCluster.open(cluster.folder)
                 #expect(found.clusterID == cluster.clusterID)
@@ -45,7 +45,7 @@ extension LabTests {
             }
         }
 
-        @Test func `five members, logs apart and the admin server are possible`() async throws {
+        @Test func `five members, a separate log directory and the admin server are supported`() async throws {
             var options = Lab.options
             options.members = 5
             options.separatesLogs = true
@@ -68,7 +68,7 @@ extension LabTests {
             }
         }
 
-        @Test func `two labs stand beside each other and know nothing of each other`() async throws {
+        @Test func `two labs are independent of each other`() async throws {
             try await Lab.with { first in
                 try await Lab.with { second in
                     #expect(first.members[0].address != second.members[0].address)
@@ -82,7 +82,7 @@ extension LabTests {
         // No process outlives a lab, however it was started. The test leaves a process behind over SSH, freezes one
         // member, partitions another, and removes the service command's record of a third. `Lab.with` then looks for
         // processes with the lab's marker.
-        @Test func `down ends strays, frozen processes and those without a pid file`() async throws {
+        @Test func `down ends stray and frozen processes, and those without a pid file`() async throws {
             try await Lab.with { cluster in
                 let outcome = try await cluster.ssh("zk1", "setsid sleep 600 </dev/null >/dev/null 2>&1 &")
                 #expect(outcome == ChildProcess.Outcome(exitStatus: 0, output: ""))
@@ -96,7 +96,7 @@ extension LabTests {
             }
         }
 
-        @Test func `down is fine where nothing is`() async throws {
+        @Test func `down succeeds if there is no lab`() async throws {
             #expect(try await LabCluster.down(folder: Lab.newFolder) == false)
         }
 

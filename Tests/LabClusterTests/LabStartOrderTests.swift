@@ -24,7 +24,7 @@ extension LabTests {
             }
         }
 
-        @Test func `a write to the empty pair makes the survivor's znodes differ from the others' for good`()
+        @Test func `a write to the empty pair makes the survivor's znodes diverge permanently`()
             async throws
         {
             try await Lab.with { cluster in

@@ -7,7 +7,7 @@ import Testing
 
 /// Tests the checks that run before anything is started.
 @Suite struct RefusalTests {
-    @Test func `all that is missing is named at once, with the packages to install`() async throws {
+    @Test func `all missing programs are listed with the packages to install`() async throws {
         var options = Lab.options
         options.programs.java = "/nowhere/java"
         options.programs.sshd = "no-such-sshd"
@@ -25,7 +25,7 @@ import Testing
         #expect(!Files.exists(options.folder))
     }
 
-    @Test func `a folder with something in it is neither taken nor removed`() async throws {
+    @Test func `a non-empty directory is neither used nor removed`() async throws {
         let options = Lab.options
         try Files.makeFolder(options.folder)
         try Files.write(options.folder + "/thesis.txt", "years of work\n")
@@ -44,7 +44,7 @@ import Testing
         try Files.remove(options.folder)
     }
 
-    @Test func `a file where the folder should be is refused`() async throws {
+    @Test func `a file in place of the directory is refused`() async throws {
         let options = Lab.options
         try Files.write(options.folder, "")
         let error = await #expect(throws: LabError.self) { try await LabCluster.up(options) }
@@ -52,7 +52,7 @@ import Testing
         try Files.remove(options.folder)
     }
 
-    @Test func `there is nothing to open where there is no lab`() throws {
+    @Test func `opening a missing lab fails`() throws {
         let folder = Lab.newFolder
         let error = #expect(throws: LabError.self) { try LabCluster.open(folder) }
         #expect(
@@ -68,7 +68,7 @@ import Testing
         ("/tmp/lab", 4, 3, "3 or 5 members"),
         ("/tmp/lab", 3, 10, "be 0 to 9"),
     ])
-    func `an impossible wish is refused`(folder: String, members: Int, brokers: Int, reason: String) async throws {
+    func `an invalid option is refused`(folder: String, members: Int, brokers: Int, reason: String) async throws {
         var options = LabOptions(folder: folder, standInCommand: Lab.standIn)
         options.members = members
         options.brokers = brokers
@@ -77,7 +77,7 @@ import Testing
         #expect(error?.message.contains(reason) == true)
     }
 
-    @Test func `a pid that was used again is not taken for the process that had it`() throws {
+    @Test func `a reused pid is not mistaken for the original process`() throws {
         let own = try #require(ProcessTable.entry(of: ProcessTable.ownPID)).identity
         #expect(own.state == .running(pid: own.pid))
         let earlier = ProcessIdentity(pid: own.pid, startTime: own.startTime - 1)

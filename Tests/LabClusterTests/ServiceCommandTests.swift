@@ -43,7 +43,7 @@ import Testing
         #expect(Lab.processes(of: host.layout.folder) == [])
     }
 
-    @Test func `starting, asking, restarting and stopping do what they say, and twice is fine`() async throws {
+    @Test func `start, status, restart and stop work and are idempotent`() async throws {
         try await Self.with(daemon: ["/bin/sleep", "600"]) { host in
             #expect(try await host.kafka("status").exitStatus == 3)
             #expect(try await host.kafka("start").exitStatus == 0)
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `a pid file of an earlier life is not believed`() async throws {
+    @Test func `a stale pid file is ignored`() async throws {
         try await Self.with(daemon: ["/bin/sleep", "600"]) { host in
             let own = try #require(ProcessTable.entry(of: ProcessTable.ownPID)).identity
             let path = host.layout.host(host.name).pidFile(.kafka)
@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    @Test func `a wrong question is refused with its own exit status`() async throws {
+    @Test func `invalid usage is refused with its own exit status`() async throws {
         try await Self.with(daemon: ["/bin/sleep", "600"]) { host in
             let questions: [(arguments: [String], host: String, status: Int32)] = [
                 (["kafka"], "host1", 2), (["kafka", "reload"], "host1", 2), (["zookeeper", "start"], "host1", 4),

@@ -23,7 +23,7 @@ import Testing
         treeDigest: ""
     )
 
-    @Test func `the engine's configuration names every node, service and person`() {
+    @Test func `the engine's configuration lists every node, service and user`() {
         let layout = Layout(folder: "/tmp/lab")
         let text = EngineConfiguration(layout: layout, record: Self.record, unixUser: "ada").text
         #expect(
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    @Test func `a digest tells apart what only joins alike`() {
+    @Test func `the digest distinguishes values whose concatenations are equal`() {
         var first = ZnodeTree()
         first["/ab"] = "c"
         var second = ZnodeTree()

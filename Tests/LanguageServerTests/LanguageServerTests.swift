@@ -127,7 +127,7 @@ import Testing
         #expect(client.server.exitStatus == 0)
     }
 
-    @Test func `leaving without a word is a failure`() throws {
+    @Test func `exit without shutdown is a failure`() throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.send(["jsonrpc": "2.0", "method": "exit"])
@@ -146,7 +146,7 @@ import Testing
         #expect(start == ["line": 2, "character": .int(column)], "\(told)")
     }
 
-    @Test func `diagnostics are told when a text is opened or changed, and only then`() throws {
+    @Test func `diagnostics are published only when a document is opened or changed`() throws {
         var client = try Client()
         _ = client.initialize()
         let told = client.open(Self.text)
@@ -159,7 +159,7 @@ import Testing
         #expect(cured["diagnostics"]?.arrayValue?.contains { $0["code"] == "RB0201" } == false)
     }
 
-    @Test func `a text that is changed piece by piece is the text that the editor has`() throws {
+    @Test func `incremental changes keep the document in sync with the editor`() throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.open("a: 🙂\nb: 2\n")
@@ -190,7 +190,7 @@ import Testing
         )
     }
 
-    @Test func `hover, definition, references, rename, symbols and cures have the protocol's shapes`() throws {
+    @Test func `hover, definition, references, rename, symbols and fixes follow the protocol`() throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.open(Self.text.replacing("lok", with: "look"))
@@ -220,7 +220,7 @@ import Testing
         "{bad", "[]", "1", "{}", "{\"jsonrpc\":\"2.0\",\"id\":1}", "{\"id\":1,\"method\":2}",
         "{\"id\":{},\"method\":\"x\"}", "{\"id\":1,\"method\":\"\"}",
     ])
-    func `a message that is none is answered with an error`(text: String) throws {
+    func `an invalid message gets an error response`(text: String) throws {
         var client = try Client()
         _ = client.initialize()
         let answers = client.server.handle(.message(Array(text.utf8)))
@@ -233,7 +233,7 @@ import Testing
         "textDocument/rename", "textDocument/prepareRename", "textDocument/documentSymbol", "textDocument/codeAction",
         "textDocument/formatting", "workspace/symbol",
     ])
-    func `a request with nothing or nonsense in it is refused`(method: String) throws {
+    func `a request with missing or invalid parameters is refused`(method: String) throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.open(Self.text)
@@ -252,7 +252,7 @@ import Testing
             ["line": 5, "character": 1_000],
         ] as [JSON]
     )
-    func `a position outside the text is its nearest end or refused`(position: JSON) throws {
+    func `a position outside the document is clamped or refused`(position: JSON) throws {
         var client = try Client()
         _ = client.initialize()
         _ = client.open(Self.text)
@@ -261,7 +261,7 @@ import Testing
         #expect(answer["result"] != nil || answer["error"] != nil)
     }
 
-    @Test func `notifications that nobody knows and changes of what is not open change nothing`() throws {
+    @Test func `unknown notifications and changes to unopened documents are ignored`() throws {
         var client = try Client()
         _ = client.initialize()
         #expect(client.send(["jsonrpc": "2.0", "method": "$/cancelRequest", "params": ["id": 1]]) == [])

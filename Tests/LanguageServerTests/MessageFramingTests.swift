@@ -9,7 +9,7 @@ import Testing
         Array("Content-Length: \(text.utf8.count)\r\n\r\n\(text)".utf8)
     }
 
-    @Test func `messages come out whole however their bytes arrive`() {
+    @Test func `messages are reassembled from any chunk boundaries`() {
         let bytes = Self.framed("{}") + Self.framed("{\"a\":\"é\"}")
         var framing = MessageFraming()
         let frames = bytes.flatMap { framing.feed([$0]) }
@@ -18,7 +18,7 @@ import Testing
         #expect(whole.feed(bytes) == frames)
     }
 
-    @Test func `other header fields are read over`() {
+    @Test func `other header fields are ignored`() {
         var framing = MessageFraming()
         let header = "content-length: 2\r\nContent-Type: application/vscode-jsonrpc; charset=utf-8\r\n\r\n{}"
         #expect(framing.feed(Array(header.utf8)) == [.message(Array("{}".utf8))])
@@ -49,12 +49,12 @@ import Testing
     }
 
     @Test(arguments: ["Content-Length: 99999999999999999999\r\n\r\n", "Content-Length: 9223372036854775807\r\n\r\n"])
-    func `a length beyond all bounds ends nothing`(header: String) {
+    func `a huge content length does not crash the server`(header: String) {
         var framing = MessageFraming()
         #expect(framing.feed(Array(header.utf8)).count == 1)
     }
 
-    @Test func `a header without end is given up`() {
+    @Test func `an endless header is rejected`() {
         var framing = MessageFraming()
         let frames = framing.feed([UInt8](repeating: 0x41, count: 10_000))
         #expect(frames.count == 1)

@@ -20,7 +20,7 @@ import Testing
         (told["diagnostics"]?.arrayValue ?? []).compactMap { $0["message"]?.stringValue }
     }
 
-    @Test func `a runbook that is called is found beside the one that calls it`() throws {
+    @Test func `a called runbook is found next to its caller`() throws {
         var client = try Self.client()
         #expect(Self.messages(client.open(Self.caller)) == [])
         let other = client.change([["text": .string(Self.caller.replacing("restart", with: "rest"))]])
@@ -29,7 +29,7 @@ import Testing
     }
 
     // The open text takes precedence over the file on disk, and callers are rechecked when it changes.
-    @Test func `an open text wins over its file, and its mistakes are told where it is called`() throws {
+    @Test func `an open document overrides its file, and its errors are reported at the call`() throws {
         var client = try Self.client()
         _ = client.open(Self.caller)
         #expect(
@@ -77,7 +77,7 @@ import Testing
         ("cluster: {}\nscenario: late\n", "scenario"), ("title: a\ntests: a.yaml\ncases: []\n", "test"),
         ("# yaml-language-server: $schema=../schemas/test.schema.json\ntitle: a\n", "test"),
     ])
-    func `a configuration, a scenario and tests are checked as what they are`(text: String, kind: String) throws {
+    func `configurations, scenarios and tests are recognized and checked`(text: String, kind: String) throws {
         var client = try Self.client()
         #expect(Self.messages(client.open(text)) == [kind])
     }
@@ -86,7 +86,11 @@ import Testing
         ("scenario: quiet\n", Int64(1), "timeline"), ("tests: a.yaml\n", Int64(1), "cases"),
         ("cluster:\n  name: a\npe\n", Int64(2), "people"),
     ])
-    func `their keys are completed and explained`(text: String, line: Int64, key: String) throws {
+    func `keys of configurations, scenarios and tests are completed and explained`(
+        text: String,
+        line: Int64,
+        key: String
+    ) throws {
         var client = try Self.client()
         _ = client.open(text)
         let place = LanguageServerTests.Client.place(line, line == 1 ? 0 : 2)
@@ -101,7 +105,7 @@ import Testing
         #expect(hover?["contents"]?["value"]?.stringValue?.isEmpty == false)
     }
 
-    @Test func `the outline shows branches and what comes at the end`() throws {
+    @Test func `the outline shows branches and final steps`() throws {
         var client = try Self.client()
         _ = client.open(
             """

@@ -62,7 +62,7 @@ import Testing
         #expect(watching.decision()?.kind == .started)
     }
 
-    @Test func `a label that is missing, or no value, is an answer that names it`() throws {
+    @Test func `a missing or invalid label rejects the alert and is named`() throws {
         var watching = Self.watching(try Self.plan())
         watching.send(.alerted([Self.accepted(1, Self.alert(nil))], at: watching.now))
         watching.send(.alerted([Self.accepted(2, Self.alert("k1", count: "many"))], at: watching.now))
@@ -73,7 +73,7 @@ import Testing
         #expect(watching.told.count == 2)
     }
 
-    @Test func `what nobody watches any more is answered, and not kept for ever`() throws {
+    @Test func `an alert that no runbook watches is eventually dropped`() throws {
         var watching = Self.watching(try Self.plan())
         watching.send(.alerted([Self.accepted(1, Self.alert("k1", severity: "info"))], at: watching.now))
         watching.wait(.minutes(61))
@@ -81,7 +81,7 @@ import Testing
         #expect(watching.machine.waitingAlerts == 0)
     }
 
-    @Test func `two subjects run beside each other, the same one after itself`() throws {
+    @Test func `different subjects run concurrently, and the same subject sequentially`() throws {
         var watching = Self.watching(try Self.plan()) { $0.cooldown = .minutes(1) }
         let (one, two) = (Self.alert("k1"), Self.alert("k2"))
         watching.send(
@@ -97,7 +97,7 @@ import Testing
         #expect(watching.launches.last?.plan.states.first?.state.step.text == "may_it_start")
     }
 
-    @Test func `no more than so many begin, however many come`() throws {
+    @Test func `the number of started runs is limited however many alerts arrive`() throws {
         var watching = Self.watching(try Self.plan()) { settings in
             settings.concurrentRuns = 100
             settings.limit = 5
@@ -113,7 +113,7 @@ import Testing
         #expect(watching.launches.count == 10)
     }
 
-    @Test func `a freeze holds alerts, and lets them go when it is lifted`() throws {
+    @Test func `a freeze holds alerts and releases them when it is lifted`() throws {
         var watching = Self.watching(try Self.plan())
         watching.send(.froze(Freeze(by: "ada", because: "change", since: watching.now), at: watching.now))
         watching.send(.alerted([Self.accepted(1, Self.alert("k1"))], at: watching.now))
@@ -123,7 +123,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `what is over is not begun, and a run under way is spoken of`() throws {
+    @Test func `a resolved alert starts nothing, and is logged for a run in progress`() throws {
         var watching = Self.watching(try Self.plan()) { $0.concurrentRuns = 1 }
         let (one, two) = (Self.alert("k1"), Self.alert("k2"))
         watching.send(.alerted([Self.accepted(1, one), Self.accepted(2, two)], at: watching.now))
@@ -137,7 +137,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `observing starts nothing and is an answer`() throws {
+    @Test func `observe mode consumes the alert and starts nothing`() throws {
         var watching = Self.watching(try Self.plan("observe"))
         watching.send(.alerted([Self.accepted(1, Self.alert("k1"))], at: watching.now))
         #expect(watching.launches.isEmpty)
@@ -145,13 +145,13 @@ import Testing
         #expect(watching.decision()?.kind == .observed)
     }
 
-    @Test func `what an earlier life left waiting starts in the next`() throws {
+    @Test func `an alert queued before a restart starts its run afterwards`() throws {
         let watching = Watching([try Self.plan()], alerts: [Self.accepted(4, Self.alert("k1"))])
         #expect(watching.launches.map(\.alert?.number) == [4])
     }
 
     // Labels that the runbook does not read do not make an alert a different remediation.
-    @Test func `labels that the runbook does not read free nobody from cool-down and brake`() throws {
+    @Test func `unused labels do not bypass the cooldown or the circuit breaker`() throws {
         var watching = Self.watching(try Self.plan()) { settings in
             settings.cooldown = .minutes(1)
             settings.concurrentRuns = 100
@@ -175,7 +175,7 @@ import Testing
         #expect(watching.launches.count == 3)
     }
 
-    @Test func `a run for one of two alerts is told when that one is over, whatever the runbook reads of it`() throws {
+    @Test func `a run for one of two alerts is notified when its own alert resolves`() throws {
         var watching = Self.watching(try Self.plan())
         let alert = Self.alert("k1", besides: ["zone": "a"])
         watching.send(.alerted([Self.accepted(1, alert)], at: watching.now))
@@ -187,7 +187,7 @@ import Testing
 
     // MARK: Parsing
 
-    @Test func `a webhook's texts, numbers and truth values are labels`() throws {
+    @Test func `a webhook's strings, numbers and booleans become labels`() throws {
         let body = #"{"service":"shop","count":3,"late":true,"more":{"a":1},"status":"firing"}"#
         let alert = try AlertReader.webhook("deploy", Array(body.utf8), identifier: "i")
         #expect(alert.labels.map { "\($0.name)=\($0.value)" } == ["count=3", "late=true", "service=shop"])

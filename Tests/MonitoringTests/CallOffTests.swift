@@ -38,7 +38,7 @@ import Testing
         return AcceptedAlert(number: number, runbook: "heal", alert: alert, at: now)
     }
 
-    @Test func `an alert waits for what calls it off, and starts its runbook when that does not come`() throws {
+    @Test func `an alert waits for its inhibitor, and starts its runbook if none arrives`() throws {
         let plan = try Self.plan("{ alert: Restarts, unless: { alert: Up, same: [instance], within: 5m } }")
         var watching = Watching([plan])
         watching.wait(.minutes(1))
@@ -57,7 +57,7 @@ import Testing
         #expect(watching.launches.compactMap { $0.alert?.number } == [2])
     }
 
-    @Test func `what comes too late calls nothing off`() throws {
+    @Test func `a late inhibitor has no effect`() throws {
         let plan = try Self.plan("{ alert: Restarts, unless: { alert: Up, within: 5m } }")
         var watching = Watching([plan])
         watching.wait(.minutes(1))
@@ -71,7 +71,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a time is called off by a condition`(isBack: Bool) throws {
+    func `a condition inhibits a cron trigger`(isBack: Bool) throws {
         let trigger = """
             cron: "10 0 * * *"
                 unless: { condition: "nodes.all(n, n.health == 'up')", within: 5m }
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a condition is called off by an alert, also by one that came before a restart`(isRestarted: Bool) throws {
+    func `an alert inhibits a condition, even if it arrived before a restart`(isRestarted: Bool) throws {
         let trigger = """
             condition: nodes.exists(n, n.health == 'down')
                 for: 30s
@@ -129,7 +129,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `alerts are counted over a restart`() throws {
+    @Test func `alert counts survive a restart`() throws {
         let plan = try Self.plan("{ alert: Down, times: 3 per 10m }")
         let start = Instant(milliseconds: 0)
         let alerts = (1...4).map { Self.accepted(Int64($0), "Down", "n\($0)", at: start + .minutes($0)) }
@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `a condition is counted over a restart, and the same time once`() throws {
+    @Test func `condition counts survive a restart, and an occurrence counts once`() throws {
         let plan = try Watching.plan(trigger: "times: 2 per 1h")
         var watching = Watching([plan], down: ["n1"])
         for isLast in [false, false, true] {

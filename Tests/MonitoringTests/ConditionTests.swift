@@ -42,7 +42,7 @@ import Testing
         return Watching([try self.plan(trigger: trigger)], inventory: inventory, settings: settings)
     }
 
-    @Test func `for a while`() throws {
+    @Test func `a condition must hold for its duration`() throws {
         var watching = try Self.watching(0)
         watching.answer(Self.down, from: "kafka1")
         watching.wait(.seconds(40))
@@ -51,7 +51,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `a number of nodes`() throws {
+    @Test func `a condition can count nodes`() throws {
         var watching = try Self.watching(1)
         watching.answer(Self.down, from: "kafka1")
         watching.wait(.minutes(5))
@@ -61,7 +61,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `a share of them`() throws {
+    @Test func `a condition can test a fraction of the nodes`() throws {
         var watching = try Self.watching(2)
         watching.answer(Self.down, from: "kafka1", "kafka2")
         watching.wait(.minutes(5))
@@ -71,7 +71,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `how often within a time`() throws {
+    @Test func `a condition can count occurrences within a window`() throws {
         var watching = try Self.watching(3)
         for round in 1...3 {
             watching.answer(Self.down, from: "kafka1")
@@ -95,7 +95,7 @@ import Testing
         #expect(slow.launches.isEmpty)
     }
 
-    @Test func `one thing and not the other`() throws {
+    @Test func `a condition can require one fact and exclude another`() throws {
         for isOther in [false, true] {
             var watching = try Self.watching(4)
             watching.answer(Self.down, from: "kafka1", "kafka2", "kafka3", "kafka4")
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `alerts are counted like conditions, whomever they are about`() throws {
+    @Test func `alerts are counted like conditions, regardless of their subject`() throws {
         let plan = try PlanFixture.plan(
             """
             runbook: heal

@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test(arguments: ["${{\u{301}", "\u{600}${{", "$${{ a }}", "$$${{${{"])
-    func `whatever a label says is text in the question, also when that is read again`(label: String) throws {
+    func `a label stays literal text in the approval message, even when parsed again`(label: String) throws {
         let plan = try PlanFixture.plan(Self.text).asking([.role("a")], for: .minutes(5), telling: [], because: label)
         guard case .approve(let gate) = plan[Plan.main].states[0].action else {
             Issue.record("nobody is asked")
@@ -55,18 +55,18 @@ import Testing
         #expect(CELTemplate.parse(gate.message.text).0 == gate.message.cel)
     }
 
-    @Test func `agreed to, the plan goes on as it was written, its jumps included`() throws {
+    @Test func `after approval the plan runs unchanged, including its jumps`() throws {
         #expect(try Self.machine(voting: .granted).outcome == .succeeded)
     }
 
     @Test(arguments: [Vote.Decision.denied, nil])
-    func `refused or not answered, none of its steps is walked`(decision: Vote.Decision?) throws {
+    func `no step runs if approval is denied or times out`(decision: Vote.Decision?) throws {
         #expect(try Self.machine(voting: decision).outcome == .cancelled)
     }
 }
 
 @Suite struct ObstacleTests {
-    @Test func `a runbook that nobody could start, or agree to, is not watched`() throws {
+    @Test func `a runbook that cannot be started or approved is not watched`() throws {
         let settings = Watching.settings()
         let nobody = Watching.settings { $0.askFrom = [] }
         #expect(try Watching.plan().obstacleToWatching(nobody) == nil)

@@ -35,7 +35,7 @@ import Testing
         )
     }
 
-    @Test func `the run is given the node, and people hear which`() throws {
+    @Test func `the run gets the node as a parameter, and the reason names it`() throws {
         var watching = Watching([try Self.plan()])
         watching.answer(Self.down, from: "n2")
         watching.wait(.minutes(3))
@@ -44,7 +44,7 @@ import Testing
         #expect(launch.reason.contains("with node n2"))
     }
 
-    @Test func `another node has to be down for the whole time itself`() throws {
+    @Test func `each node must be down for the whole duration`() throws {
         var watching = Watching([try Self.plan()])
         watching.answer(Self.down, from: "n2")
         watching.wait(.seconds(90))
@@ -56,7 +56,7 @@ import Testing
     }
 
     @Test(arguments: [("n2", 1), ("n3", 0)])
-    func `a restart keeps the time of the same node alone`(node: String, launches: Int) throws {
+    func `a restart keeps the pending time only for the same node`(node: String, launches: Int) throws {
         var first = Watching([try Self.plan()], down: ["n2"])
         first.wait(.seconds(100))
         var second = Watching(
@@ -70,7 +70,7 @@ import Testing
         #expect(second.launches.count == launches)
     }
 
-    @Test func `a run for one node holds up no other, and is not blamed for it`() throws {
+    @Test func `a run for one node neither blocks nor counts for another node`() throws {
         var watching = Watching([try Self.plan()], down: ["n2"])
         watching.wait(.minutes(3))
         watching.answer(["serving": .bool(true)], from: "n2")
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test(arguments: [("n2", 0), ("n3", 1)])
-    func `a run that is taken up again heals its own node alone`(node: String, launches: Int) throws {
+    func `a resumed run covers only its own node`(node: String, launches: Int) throws {
         let plan = try Self.plan()
         var run = KnownRun(run: "earlier", runbook: "heal", began: Instant(milliseconds: 0))
         (run.isForCondition, run.isTakenUp) = (true, true)
@@ -96,7 +96,7 @@ import Testing
         #expect(watching.launches.count == launches)
     }
 
-    @Test func `two conditions that come while all is held both get their run`() throws {
+    @Test func `two conditions that fire during a hold both get their run`() throws {
         var plan = try Self.plan()
         plan.triggers += try Self.plan(taking: 1).triggers
         let settings = Watching.settings { ($0.concurrentRuns, $0.panicThreshold) = (1, 100) }
@@ -109,14 +109,14 @@ import Testing
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n1"), .string("n2")])
     }
 
-    @Test func `a value that cannot be worked out starts nothing, and that is said`() throws {
+    @Test func `a parameter that cannot be evaluated starts nothing and is reported`() throws {
         var watching = Watching([try Self.plan(taking: 1)], down: ["n2"])
         watching.wait(.minutes(5))
         #expect(watching.launches.isEmpty)
         #expect(watching.told.contains { $0.contains("the parameter 'node' is unknown") }, "\(watching.told)")
     }
 
-    @Test func `who only observes tells what a run could change`() throws {
+    @Test func `observe mode reports what a run could change`() throws {
         var watching = Watching([try Self.plan(autonomy: "observe")], down: ["n2"])
         watching.wait(.minutes(3))
         #expect(watching.launches.isEmpty)

@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func `a restart does not begin a failure anew`() throws {
+    @Test func `a restart does not reset a pending condition`() throws {
         var second = try Self.next(after: try Self.interrupted(), .seconds(10), n1: Self.down)
         second.wait(.minutes(2))
         #expect(second.launches.isEmpty)
@@ -36,7 +36,7 @@ import Testing
         #expect(second.launches.count == 1)
     }
 
-    @Test func `what nobody saw for long, or was over in between, begins anew`() throws {
+    @Test func `a pending condition resets after a long gap or a recovery`() throws {
         let first = try Self.interrupted()
         var late = try Self.next(after: first, .minutes(2), n1: Self.down)
         late.wait(.minutes(4))

@@ -10,14 +10,14 @@ import Testing
         range.map { "n\($0)" }
     }
 
-    @Test func `a fifth may go at once, and one may always`() {
+    @Test func `removing a fifth of the nodes, or a single node, is allowed`() {
         #expect(InventoryLoss(from: self.names(1...10), to: self.names(1...8)) == nil)
         #expect(InventoryLoss(from: self.names(1...3), to: self.names(1...2)) == nil)
         #expect(InventoryLoss(from: [], to: self.names(1...2)) == nil)
         #expect(InventoryLoss(from: self.names(1...3), to: self.names(1...30)) == nil)
     }
 
-    @Test func `more than that is said with the numbers, whoever came instead`() {
+    @Test func `a larger removal is reported with the counts, regardless of added nodes`() {
         let loss = InventoryLoss(from: self.names(1...10), to: self.names(1...7) + ["m1", "m2", "m3"])
         #expect(loss?.text.hasPrefix("3 of 10 nodes were removed from the configuration at once (n8, n9, n10)") == true)
         #expect(InventoryLoss(from: self.names(1...3), to: []) != nil)

@@ -30,7 +30,7 @@ import Testing
         }
     }
 
-    @Test func `what would start waits for the load to pass`() throws {
+    @Test func `a run waits until the load drops`() throws {
         var watching = try Self.watching()
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: 91.25)
@@ -40,7 +40,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `one reading that is too high is enough, whatever is unknown of the others`() throws {
+    @Test func `one high reading holds the run, even if the others are unknown`() throws {
         var watching = try Self.watching()
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: nil, memory: 97)
@@ -48,7 +48,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("memory is 97, above 90") == true)
     }
 
-    @Test func `partitions in danger do not wait`() throws {
+    @Test func `the override metric bypasses the load hold`() throws {
         var watching = try Self.watching(unless: LoadRule.Reading(query: "bad", above: 0))
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: 95, critical: 0)
@@ -58,7 +58,7 @@ import Testing
         #expect(watching.launches.first?.plan[Plan.main].states.first?.step == "done")
     }
 
-    @Test func `where the load cannot be told people decide`() throws {
+    @Test func `unknown load requires approval`() throws {
         var watching = try Self.watching()
         watching.answer(Self.down, from: "n1")
         self.wait(&watching, load: nil)
@@ -66,7 +66,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("is unknown: timed out") == true)
     }
 
-    @Test func `a runbook that was not rehearsed well asks first, and says why`() throws {
+    @Test func `a runbook whose tests fail requires approval, with the reason`() throws {
         var watching = Watching([try Watching.plan()], objection: "its test 'a' fails")
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))

@@ -35,7 +35,7 @@ import Testing
         return AcceptedAlert(number: number, runbook: runbook, alert: alert, at: Instant(milliseconds: 0))
     }
 
-    @Test func `an alert whose runbook finds its lock taken stays in line until it is free, and people hear of it`()
+    @Test func `an alert stays queued while its lock is taken, and a notification is sent`()
         throws
     {
         var watching = Watching(
@@ -56,7 +56,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
     }
 
-    @Test func `a condition is healed when the lock is free again`() throws {
+    @Test func `a condition starts its run when the lock is released`() throws {
         var watching = Watching([try Self.locking("first"), try Self.locking("second")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(2))
@@ -66,7 +66,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["first", "second"])
     }
 
-    @Test func `who is still asked whether to begin locks nobody out`() throws {
+    @Test func `a run at its entry gate holds no locks`() throws {
         var watching = Watching([try Self.locking("slow", autonomy: "approve"), try Self.answering("quick")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
@@ -83,7 +83,7 @@ import Testing
         #expect(watching.decision(on: "quick")?.reason.contains("holds the lock 'cluster'") == true)
     }
 
-    @Test func `a run that a person asked for has its locks, too`() throws {
+    @Test func `a manual run takes its locks too`() throws {
         var watching = Watching([try Self.locking("heal")])
         watching.send(
             .asked("hers", runbook: "other", by: "ada", isAnyway: false, locks: ["cluster"], at: watching.now)

@@ -37,14 +37,16 @@ import Testing
     private static let freeze = Freeze(by: "ada", because: "change", since: Instant(milliseconds: 0))
 
     @Test(arguments: [(["serving": Fact.bool(false)], "panic threshold"), (Watching.silence, "own network connection")])
-    func `what waited before a restart is judged by the cluster as it is`(facts: [String: Fact], reason: String) throws
-    {
+    func `an alert queued before a restart is checked against the current cluster state`(
+        facts: [String: Fact],
+        reason: String
+    ) throws {
         let watching = Watching([try Self.plan()], alerts: [Self.alert(1)], answers: ["n2": facts, "n3": facts])
         #expect(watching.launches.isEmpty)
         #expect(watching.decision()?.reason.contains(reason) == true)
     }
 
-    @Test func `three failures in a row hold the next node back, and lose nothing`() throws {
+    @Test func `three consecutive failed runs hold the next node without losing it`() throws {
         var watching = Watching(
             [try Self.plan()],
             settings: Watching.settings { ($0.concurrentRuns, $0.alertExpiry) = (1, .minutes(120)) }
@@ -59,7 +61,7 @@ import Testing
         #expect(watching.launches.count == 4)
     }
 
-    @Test func `a yes does not begin what has no place, is frozen or meets a mass failure`() throws {
+    @Test func `approval does not bypass the concurrency limit, a freeze or the panic threshold`() throws {
         var watching = Watching([try Self.plan("approve")], settings: Watching.settings { $0.concurrentRuns = 1 })
         watching.send(.alerted([Self.alert(1), Self.alert(2)], at: watching.now))
         for run in 1...2 {
@@ -81,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: [("09:30", 1), ("10:30", 0)])
-    func `word that it is over says nothing of what began later`(end: String, left: Int) throws {
+    func `a resolved notification does not affect an alert that started later`(end: String, left: Int) throws {
         var watching = Watching(
             [try Self.plan()],
             alerts: [Self.alert(1, began: "2026-01-01T10:00:00Z")],
@@ -97,7 +99,7 @@ import Testing
         #expect(watching.machine.waitingAlerts == left)
     }
 
-    @Test func `one run answers the alerts in line that mean the same`() throws {
+    @Test func `one run consumes equivalent queued alerts`() throws {
         let watching = Watching(
             [try Self.plan()],
             alerts: [Self.alert(1), Self.alert(2, about: "n1", job: "b"), Self.alert(3)]
@@ -106,7 +108,7 @@ import Testing
         #expect(watching.answered.map(\.number) == [2])
     }
 
-    @Test func `an alert about a node that flaps waits, also after a restart`() throws {
+    @Test func `an alert about a flapping node waits, even after a restart`() throws {
         var first = Watching([try Self.plan()])
         for turn in 0..<7 {
             first.answer(["serving": .bool(turn % 2 == 1)], from: "n1")
@@ -120,7 +122,7 @@ import Testing
     }
 
     @Test(arguments: [RunOutcome.cancelled, .succeeded])
-    func `what was denied or did not help is not begun again after a restart`(outcome: RunOutcome) throws {
+    func `a denied or ineffective run is not repeated after a restart`(outcome: RunOutcome) throws {
         let plan = try Watching.plan(autonomy: "approve")
         var first = Watching([plan], down: ["n1"])
         first.wait(.minutes(1))
@@ -140,7 +142,7 @@ import Testing
     }
 
     @Test(arguments: [(Milliseconds.minutes(1), 1), (.minutes(61), 0)])
-    func `an alert outlasts a slip in its runbook for an hour, and people hear of it`(
+    func `an alert survives an error in its runbook for an hour, and a notification is sent`(
         span: Milliseconds,
         runs: Int
     ) throws {
@@ -155,7 +157,7 @@ import Testing
         #expect(watching.launches.count == runs && watching.answered.count == 1 - runs)
     }
 
-    @Test(arguments: [true, false]) func `a run that was cancelled counts for the brake if it had acted`(
+    @Test(arguments: [true, false]) func `a cancelled run counts for the circuit breaker if it ran an action`(
         hasActed: Bool
     ) throws {
         var watching = Watching([try Self.plan()], alerts: [Self.alert(1)])
@@ -165,14 +167,14 @@ import Testing
         #expect(watching.launches.map(\.plan.asksWhetherToBegin) == [false, hasActed])
     }
 
-    @Test func `a yes begins nothing that is not watched any more`() throws {
+    @Test func `approval does not start a runbook that is no longer watched`() throws {
         var watching = Watching([try Self.plan("approve")], alerts: [Self.alert(1)])
         watching.reconfigure([])
         var machine = watching.machine
         #expect(machine.admit("run-1")?.contains("no longer loaded") == true)
     }
 
-    @Test func `another label on some node does not make one failure two`() throws {
+    @Test func `a changed node label does not turn one failure into two`() throws {
         let plan = try Watching.plan()
         var watching = Watching([plan], down: ["n1"])
         watching.wait(.minutes(1))
@@ -187,7 +189,7 @@ import Testing
     }
 
     @Test(arguments: [["n1"], ["n1", "n2"]] as [[NodeName]])
-    func `what is for a mass failure takes nodes down one at a time, however many are down when it asks`(
+    func `a mass-failure runbook takes nodes down one at a time, however many are down`(
         down: [NodeName]
     ) throws {
         let plan = try PlanFixture.plan(
@@ -210,7 +212,7 @@ import Testing
         #expect(sizes == [.number(1)])
     }
 
-    @Test func `branches take turns in a mass failure`() throws {
+    @Test func `parallel branches are serialized in a mass failure`() throws {
         let restart = { (node: Int) in
             "[{ id: n\(node), run: { targets: '[nodes[\(node)]]', command: [a], effect: restarts } }]"
         }
@@ -238,7 +240,7 @@ import Testing
         #expect(effects.count { if case .act = $0 { true } else { false } } == 1)
     }
 
-    @Test func `a storm about one runbook does not silence another`() throws {
+    @Test func `a notification storm about one runbook does not suppress another`() throws {
         let settings = Watching.settings { $0.askFrom = [] }
         var watching = Watching(
             [try Self.plan("approve"), try Watching.plan("other", autonomy: "approve")],
@@ -250,7 +252,7 @@ import Testing
         #expect(watching.told.contains { $0.hasPrefix("'other' was not started") })
     }
 
-    @Test func `a run in doubt is told once, and holds up no other`() throws {
+    @Test func `a run in doubt is reported once and blocks no other`() throws {
         var watching = Watching([try Self.plan()], settings: Watching.settings { $0.concurrentRuns = 1 })
         watching.send(.alerted([Self.alert(1), Self.alert(2)], at: watching.now))
         watching.send(.runWaits(watching.run(1), true, at: watching.now))
@@ -264,7 +266,7 @@ import Testing
         "targets: { one: { nodes: ['${{ parameters.node }}'] } }", "targets: { one: { nodes: [n1] } }", "",
         "targets: { one: { nodes: ['${{ parameters.node }}:9092'] } }",
     ])
-    func `the panic threshold counts all that are like the node that is named`(targets: String) throws {
+    func `the panic threshold counts all peers of the named node`(targets: String) throws {
         let plan = try PlanFixture.plan(
             """
             runbook: heal
@@ -281,7 +283,7 @@ import Testing
         #expect(many.launches.isEmpty && many.decision()?.reason.contains("3 of its 5 nodes are down") == true)
     }
 
-    @Test func `an alert waits while an earlier run has left a doubt`() throws {
+    @Test func `an alert waits while an earlier run has a command in doubt`() throws {
         var watching = Watching([try Self.plan()], alerts: [Self.alert(1)])
         watching.send(.runEnded("run-1", .cancelled, hasLeftDoubt: true, at: watching.now))
         watching.send(.alerted([Self.alert(2)], at: watching.now))
@@ -290,7 +292,7 @@ import Testing
         #expect(watching.launches.count == 2)
     }
 
-    @Test func `a yes does not begin what only observes by now, or has failed again and again`() throws {
+    @Test func `approval does not bypass observe mode or the circuit breaker`() throws {
         var watching = Watching([try Self.plan("approve")], settings: Watching.settings { $0.concurrentRuns = 9 })
         watching.send(.alerted((1...4).map { Self.alert($0) }, at: watching.now))
         var observing = watching
@@ -304,7 +306,7 @@ import Testing
         #expect(machine.admit("run-4")?.contains(" did not fix the problem") == true)
     }
 
-    @Test func `a label that is left out and its default are about the same`() throws {
+    @Test func `an omitted label and its default give the same subject`() throws {
         let plan = try PlanFixture.plan(
             """
             runbook: heal
@@ -334,14 +336,14 @@ import Testing
         }
     }
 
-    @Test func `a node that stays silent does not make all failures one`() throws {
+    @Test func `a node that stays unknown does not merge separate failures`() throws {
         var watching = Watching([try Watching.plan()], settings: Self.eager, answers: ["n3": Watching.silence])
         Self.walk("n1", through: "-+", &watching)
         Self.walk("n2", through: "-", &watching)
         #expect(watching.launches.count == 2)
     }
 
-    @Test func `nor does one that died and is never heard of again`() throws {
+    @Test func `a node that is permanently gone does not merge separate failures`() throws {
         var watching = Watching([try Watching.plan()], nodes: 5, settings: Self.eager)
         Self.walk("n1", through: "-?", &watching)
         Self.walk("n2", through: "-+", &watching)
@@ -349,13 +351,13 @@ import Testing
         #expect(watching.launches.count == 3)
     }
 
-    @Test func `after a long silence it is another failure`() throws {
+    @Test func `a failure after a long unknown period is a new failure`() throws {
         var watching = Watching([try Watching.plan()], settings: Self.eager)
         Self.walk("n1", through: "-????????????-", &watching)
         #expect(watching.launches.count == 2)
     }
 
-    @Test func `an edit forgets neither how often it fell, nor that nobody could be asked`() throws {
+    @Test func `editing a runbook keeps its failure count and its refusal for lack of approvers`() throws {
         let trigger = "times: 2 per 30m"
         var watching = Watching([try Watching.plan(trigger: trigger)], settings: Self.eager, freeze: Self.freeze)
         Self.walk("n1", through: "-+-", &watching)
@@ -370,13 +372,13 @@ import Testing
     }
 
     @Test(arguments: [("-?-", 0), ("-+-", 1)])
-    func `a silence is no second fall`(phases: String, runs: Int) throws {
+    func `an unknown period does not count as a second failure`(phases: String, runs: Int) throws {
         var watching = Watching([try Watching.plan(trigger: "times: 2 per 30m")], settings: Self.eager)
         Self.walk("n1", through: phases, &watching)
         #expect(watching.launches.count == runs)
     }
 
-    @Test func `the next daemon knows a failure that outlasted a silence`() throws {
+    @Test func `the next daemon recognizes a failure that outlasted an unknown period`() throws {
         var watching = Watching([try Watching.plan()], settings: Self.eager)
         Self.walk("n1", through: "-?-", &watching)
         let memory: [String: ConditionSnapshot] = try JSONDecoding.decode(
@@ -394,7 +396,7 @@ import Testing
         #expect(watching.launches.count == 1 && next.launches.isEmpty)
     }
 
-    @Test func `a failure whose place another took for a while is the same`() throws {
+    @Test func `a failure that another one displaced for a while is still the same failure`() throws {
         let plan = try Watching.plan(
             trigger: "parameters: { node: \"nodes.filter(n, n.health == 'down')[0].name\" }",
             head: "mass_failure: true\nparameters: { node: { type: string } }"
@@ -405,13 +407,13 @@ import Testing
         #expect(watching.launches.map { $0.parameters["node"] } == [.string("n3"), .string("n1"), .string("n1")])
     }
 
-    @Test func `a label cannot write on the terminal of who is asked`() {
+    @Test func `a label cannot send control characters to the approver's terminal`() {
         #expect(Self.alert(1, about: "a\u{1B}\u{202E}\nb").alert.text.contains("a\u{FFFD}\u{FFFD}\u{FFFD}b"))
     }
 
     // A failure is remediated only once, until a probe observes that it has ended.
     @Test(arguments: ["silence", "edit", "node", "recovery"])
-    func `only an end that was seen makes another failure`(between: String) throws {
+    func `only an observed recovery separates two failures`(between: String) throws {
         let settings = Self.eager
         let down: [String: Fact] = ["serving": .bool(false)]
         var watching = Watching([try Watching.plan()], settings: settings, down: ["n1"])

@@ -31,7 +31,7 @@ import Testing
         Instant(milliseconds: count * 60_000)
     }
 
-    @Test func `what would start in a window waits until it is over, and why says until when`() throws {
+    @Test func `a run waits until the maintenance window ends, and why shows the end time`() throws {
         var watching = try Self.watching([try Self.window("1970-01-01 01:00", "1970-01-01 03:00")], at: Self.minute(90))
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(30))
@@ -45,7 +45,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `what is over before the window is starts nothing`() throws {
+    @Test func `a condition that resolves during the window starts nothing`() throws {
         var watching = try Self.watching([try Self.window("1970-01-01 01:00", "1970-01-01 03:00")], at: Self.minute(90))
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(30))
@@ -54,7 +54,7 @@ import Testing
         #expect(watching.launches.isEmpty)
     }
 
-    @Test func `a window for another runbook holds nothing back, and neither does one that is over or not yet begun`()
+    @Test func `a window that is past, in the future or for another runbook holds nothing`()
         throws
     {
         var watching = try Self.watching(
@@ -70,7 +70,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `a series of windows comes again, and of two that are open the later end counts`() throws {
+    @Test func `a recurring window repeats, and overlapping windows use the later end`() throws {
         let series = MaintenanceWindow(times: .recurring(try CronSchedule("0 2 * * *"), lasts: .minutes(90)))
         let other = try Self.window("1970-01-02 03:00", "1970-01-02 05:00")
         let spans: [(begin: Int64, end: Int64)] = [(120, 210), (1_561, 1_740), (1_630, 1_740)]
@@ -85,7 +85,7 @@ import Testing
     }
 
     // A window follows the local time of its zone, even across a daylight saving change.
-    @Test func `a window in a zone whose clocks are set lasts as long as its clock says`() throws {
+    @Test func `a window across a DST change follows local time`() throws {
         // A zone that goes from UTC+1 to UTC+2 on the last Sunday of March 1970, the 29th, at 02:00.
         let zone = try ZoneRules(name: "Test/Zone", file: Self.zoneFile("AAA-1BBB,M3.5.0,M10.5.0/3"))
         let from = try #require(ClockTime("1970-03-29 01:00"))
@@ -107,7 +107,7 @@ import Testing
 
     // MARK: Heartbeat
 
-    @Test func `people hear that somebody watches, as often as they asked for`() throws {
+    @Test func `heartbeats are sent at the configured interval`() throws {
         var watching = Watching([], settings: Watching.settings { $0.heartbeat = .minutes(60) })
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(59))
@@ -136,7 +136,7 @@ import Testing
 
     // MARK: Flapping
 
-    @Test func `a node that changes too often counts as unknown until it is steady, which is said once`() throws {
+    @Test func `a flapping node counts as unknown until it is stable, and is logged once`() throws {
         var watching = Watching(
             [try Watching.plan(trigger: "for: 60s")],
             settings: Watching.settings { settings in
@@ -167,7 +167,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `another node that is down is healed while one flaps`() throws {
+    @Test func `another node that is down is fixed while one flaps`() throws {
         var watching = Watching(
             [try Watching.plan(trigger: "for: 60s")],
             settings: Watching.settings { settings in
@@ -187,7 +187,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `few changes in a long time are no flapping`() throws {
+    @Test func `infrequent changes are not flapping`() throws {
         var watching = Watching([], settings: Watching.settings { $0.downAfter = 1 })
         for round in 0..<20 {
             watching.answer(round % 2 == 0 ? Self.down : ["serving": .bool(true)], from: "n2")
@@ -196,7 +196,7 @@ import Testing
         #expect(watching.machine.flappingNodes.isEmpty)
     }
 
-    @Test func `a window goes by the clock as it was set, and people hear that it was`() throws {
+    @Test func `a window follows a clock adjustment, and the adjustment is reported`() throws {
         var watching = try Self.watching([try Self.window("1970-01-01 01:00", "1970-01-01 02:00")], at: Self.minute(0))
         watching.send(.clockWasSet(ahead: .minutes(90), at: watching.now))
         watching.answer(Self.down, from: "n1")

@@ -62,7 +62,7 @@ import Testing
         )
     }
 
-    @Test func `each looks at its own pace, and not again before it was answered`() throws {
+    @Test func `each monitor has its own interval and at most one probe in flight`() throws {
         var machine = try Self.machine()
         // The first round of probes was issued at startup.
         _ = Self.look(&machine, "page", Self.up, at: 0)
@@ -85,7 +85,7 @@ import Testing
         #expect(looks.filter { $0.0 == "socket" }.map(\.1) == [40, 50, 60])
     }
 
-    @Test func `one that says down is enough, after as many looks of its own as it takes`() throws {
+    @Test func `one monitor marks the node down after reaching its own threshold`() throws {
         var machine = try Self.machine()
         _ = Self.look(&machine, "socket", Self.up, at: 1)
         #expect(machine.health(of: "n1") == nil && !machine.hasSeenAll)
@@ -102,7 +102,7 @@ import Testing
     }
 
     @Test(arguments: [(false, HealthModel.Health.unknown), (true, .up)])
-    func `silence of one is not down, and counts for nothing where it is optional`(
+    func `an unknown monitor does not mean down, and is ignored if it is optional`(
         isOptional: Bool,
         health: HealthModel.Health
     ) throws {
@@ -112,7 +112,7 @@ import Testing
         #expect(machine.health(of: "n1") == health)
     }
 
-    @Test func `a word counts until the next is overdue`() throws {
+    @Test func `a result is valid until the next one is overdue`() throws {
         var machine = try Self.machine(condition: "nodes.exists(n, !n.serving)")
         _ = Self.look(&machine, "page", Self.up, at: 0)
         for second in stride(from: Int64(0), through: 90, by: 10) {
@@ -126,7 +126,7 @@ import Testing
         #expect(decision.reason.contains("page: the last probe result is "), "\(decision.reason)")
     }
 
-    @Test func `a monitor that is gone says nothing any more`() throws {
+    @Test func `a removed monitor no longer counts`() throws {
         var machine = try Self.machine()
         _ = Self.look(&machine, "socket", Self.up, at: 1)
         _ = Self.look(&machine, "page", Self.down, at: 1)

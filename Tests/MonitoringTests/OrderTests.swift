@@ -27,7 +27,7 @@ import Testing
         )
     }
 
-    @Test func `of the same severity the one that has waited longest goes first`() throws {
+    @Test func `at equal severity the longest waiting runbook goes first`() throws {
         var watching = Self.one([
             try Self.plan("busy", "critical", for: "n1"), try Self.plan("late", "warning", for: "n2"),
             try Self.plan("early", "warning", for: "n3"),
@@ -44,7 +44,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["busy", "early"])
     }
 
-    @Test func `a critical runbook overtakes one that came shortly before, and none that has waited for long`() throws {
+    @Test func `a critical runbook overtakes a recent one, but not one that has waited long`() throws {
         for (head, order) in [(Milliseconds.minutes(3), ["grave", "small"]), (.minutes(25), ["small", "grave"])] {
             var watching = Self.one([
                 try Self.plan("busy", "critical", for: "n1"), try Self.plan("grave", "critical", for: "n2"),
@@ -69,7 +69,7 @@ import Testing
         watching.send(.asked(run, runbook: "heal", by: "ada", isAnyway: isAnyway, at: watching.now))
     }
 
-    @Test func `what a person asks for begins at once, and no trigger starts the same beside it`() throws {
+    @Test func `a manual run starts at once, and no trigger starts the same runbook meanwhile`() throws {
         var watching = Watching([try Watching.plan()])
         watching.wait(.seconds(30))
         self.ask(&watching, "hers")
@@ -84,7 +84,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("its cooldown of 10m") == true)
     }
 
-    @Test func `a second run is refused while one has not ended, unless the person insists`() throws {
+    @Test func `a second run is refused while one is unfinished, unless it is forced`() throws {
         var watching = Watching([try Watching.plan()])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
@@ -94,8 +94,7 @@ import Testing
         #expect(watching.carriedOut == ["anyway"])
     }
 
-    @Test func `people's runs neither take a place of the triggered ones nor count as heals that did not help`() throws
-    {
+    @Test func `manual runs count for neither the concurrency limit nor the circuit breaker`() throws {
         var watching = Watching(
             [try Watching.plan()],
             settings: Watching.settings {
@@ -122,7 +121,7 @@ import Testing
         return run
     }()
 
-    @Test func `a condition that a run of an earlier life is healing starts no second one`() throws {
+    @Test func `a condition with a run from before a restart starts no second run`() throws {
         let moment = Instant(milliseconds: 60_000)
         var watching = Watching([try Watching.plan()], runs: [Self.taken], down: ["n1"], at: moment)
         watching.wait(.minutes(1))
@@ -133,7 +132,7 @@ import Testing
         #expect(watching.told.contains { $0.contains("until the trigger has cleared") })
     }
 
-    @Test func `one that was over in between is another matter`() throws {
+    @Test func `a condition that resolved in between is a new episode`() throws {
         var watching = Watching([try Watching.plan()], runs: [Self.taken], at: Instant(milliseconds: 60_000))
         watching.wait(.minutes(1))
         #expect(watching.notes.contains { if case .cleared("old", _) = $0 { true } else { false } })

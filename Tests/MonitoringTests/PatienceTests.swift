@@ -15,14 +15,14 @@ import Testing
         patience.time(for: node, by: monitor, least: .seconds(1), most: .seconds(8))
     }
 
-    @Test func `who answers at once is waited for as long as the configuration says`() {
+    @Test func `a fast node gets the configured timeout`() {
         var patience = AdaptiveTimeout()
         #expect(Self.time(patience) == .seconds(1))
         for _ in 0..<100 { patience.heard("a", by: "", after: Milliseconds(3)) }
         #expect(Self.time(patience) == .seconds(1))
     }
 
-    @Test func `who becomes slower and slower is waited for longer, and not for ever`() {
+    @Test func `the timeout of a slowing node grows up to a limit`() {
         var patience = AdaptiveTimeout()
         // Latency grows by a third each time, and the timeout never falls below the next latency.
         var answer: Int64 = 100
@@ -39,7 +39,7 @@ import Testing
         #expect(Self.time(patience) == .seconds(1))
     }
 
-    @Test func `after silence it waits twice as long, until somebody answers`() {
+    @Test func `the timeout doubles after each timeout until the node responds`() {
         var patience = AdaptiveTimeout()
         var times: [Int64] = []
         for _ in 0..<100 {

@@ -11,7 +11,7 @@ import Testing
 @Suite struct ReconfigureTests {
     private static let down: [String: Fact] = ["serving": .bool(false), "problem": .string("connection refused")]
 
-    @Test func `a condition that holds goes on holding when its runbook is the same`() throws {
+    @Test func `a pending condition survives a reload if its runbook is unchanged`() throws {
         var watching = Watching([try Watching.plan(trigger: "for: 2m")])
         watching.wait(.seconds(60))
         watching.answer(Self.down, from: "n2")
@@ -25,7 +25,7 @@ import Testing
         #expect(watching.launches.count == 1, "it began to hold before the change")
     }
 
-    @Test func `another runbook's condition has to hold from the beginning`() throws {
+    @Test func `a changed runbook restarts its pending time`() throws {
         var watching = Watching([try Watching.plan(trigger: "for: 2m")])
         watching.wait(.seconds(60))
         watching.answer(Self.down, from: "n2")
@@ -37,7 +37,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `nodes come and go, and what is known of the others stays`() {
+    @Test func `adding and removing nodes keeps the health of the others`() {
         var watching = Watching([], nodes: 3)
         watching.wait(.seconds(30))
         watching.answer(["serving": .bool(true)], from: "n4")
@@ -55,7 +55,7 @@ import Testing
         #expect(watching.machine.health(of: "n3") == nil)
     }
 
-    @Test func `a run under way still holds back the next one`() throws {
+    @Test func `a run in progress still blocks the next one`() throws {
         let plan = try Watching.plan(trigger: "cooldown: 1h")
         var watching = Watching([plan])
         watching.wait(.seconds(30))

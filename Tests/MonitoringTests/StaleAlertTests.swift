@@ -95,7 +95,7 @@ import Testing
         #expect(Self.withdrawn(watching) == ["run-1"])
     }
 
-    @Test func `an approved run goes on when its alert resolves, and is told once`() throws {
+    @Test func `an approved run continues when its alert resolves, which is logged once`() throws {
         let alert = Self.accepted(1, "a")
         var watching = Watching([try Self.plan("approve")], alerts: [alert])
         watching.send(.runWaits("run-1", true, at: watching.now))

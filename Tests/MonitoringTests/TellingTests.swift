@@ -32,8 +32,7 @@ import Testing
         return plan
     }
 
-    @Test func `a trigger that cannot be told for longer than it must hold is told to people, once and for all`() throws
-    {
+    @Test func `a trigger that is unknown for longer than its duration is reported once`() throws {
         var watching = Watching([try Self.quorum("one"), try Self.quorum("two", trigger: "for: 5m")], nodes: 5)
         watching.wait(.minutes(1))
         watching.answer(Self.down, from: "n1")
@@ -58,7 +57,7 @@ import Testing
         #expect(watching.told.count == 2, "it is another silence")
     }
 
-    @Test func `a look that comes late is no silence`() throws {
+    @Test func `a late probe does not count as unknown`() throws {
         var watching = Watching([try Self.quorum("one", trigger: "for: 1s")], nodes: 5)
         watching.wait(.minutes(1))
         for _ in 0..<5 {
@@ -70,7 +69,7 @@ import Testing
         #expect(!watching.told.contains { $0.hasPrefix("These runbooks cannot") })
     }
 
-    @Test func `a node that cannot be seen from the beginning is in the log`() {
+    @Test func `a node that is unreachable from the start is logged`() {
         var watching = Watching([], answers: ["n2": ["problem": .string("Network is unreachable")]])
         watching.wait(.seconds(20))
         #expect(watching.notes == [.health("n2", .unknown, problem: "Network is unreachable")])
@@ -78,7 +77,7 @@ import Testing
 
     // An alert storm does not crowd out the notification that a remediation failed. Thirty alerts start in sequence,
     // each making the next one wait again, followed by a condition whose run did not help.
-    @Test func `what waits does not crowd out what went wrong`() throws {
+    @Test func `notifications about waiting do not crowd out those about failures`() throws {
         let alerting = try PlanFixture.plan(
             """
             runbook: alerting
@@ -126,7 +125,7 @@ import Testing
         #expect(watching.told.contains { $0.contains("until the trigger has cleared") }, "\(watching.told)")
     }
 
-    @Test func `what is left out is in the log`() throws {
+    @Test func `suppressed notifications are logged`() throws {
         let plans = try (1...15).map { try Watching.plan("heal-\($0)", autonomy: "observe") }
         var watching = Watching(plans)
         watching.answer(Self.down, from: "n1")

@@ -41,7 +41,7 @@ import Testing
         Instant(milliseconds: count * 60_000)
     }
 
-    @Test func `a time starts its runbook when it comes, once each time`() throws {
+    @Test func `a cron trigger starts its runbook once per scheduled time`() throws {
         var watching = Watching(
             [try Self.plan(#"{ cron: "*/20 * * * *" }"#)],
             settings: Self.settings(),
@@ -71,7 +71,7 @@ import Testing
     @Test(arguments: [
         ("", 0, "'catch_up: skip' starts no run"), (", catch_up: once", 1, "'catch_up: once' starts one run"),
     ])
-    func `what came while nobody watched is told, and started once if it says so`(
+    func `missed times are reported, and started once if the trigger says so`(
         rule: String,
         starts: Int,
         words: String
@@ -89,7 +89,7 @@ import Testing
         #expect(watching.launches.count == starts)
     }
 
-    @Test func `who was away for a moment only has missed nothing`() throws {
+    @Test func `a brief downtime misses no scheduled time`() throws {
         let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
         let watching = Watching(
             [plan],
@@ -101,7 +101,7 @@ import Testing
         #expect(watching.notes.isEmpty)
     }
 
-    @Test func `the same time is wished for in the same words by whoever finds it, so that it counts once`() throws {
+    @Test func `a scheduled time gives the same run request in every daemon, so it counts once`() throws {
         let plan = try Self.plan(#"{ cron: "0 3 * * *", catch_up: once }"#)
         let first = Watching([plan], settings: Self.settings(), watchedUntil: Self.minute(100), at: Self.minute(500))
         let second = Watching([plan], settings: Self.settings(), watchedUntil: Self.minute(100), at: Self.minute(900))
@@ -109,7 +109,7 @@ import Testing
         #expect(first.wishes.count == 1)
     }
 
-    @Test func `a clock that is set back makes nothing come twice`() throws {
+    @Test func `setting the clock back does not fire a time twice`() throws {
         var watching = Watching(
             [try Self.plan(#"{ cron: "0 * * * *" }"#)],
             settings: Self.settings(),
@@ -122,7 +122,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `two times and a condition at once make one run, and the others wait`() throws {
+    @Test func `two cron triggers and a condition at once start one run, and the others wait`() throws {
         let plan = try Self.plan(#"{ cron: "0 1 * * *" }"#, #"{ cron: "0 1 1 * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(30))
         watching.wait(.minutes(31))
@@ -130,7 +130,7 @@ import Testing
         #expect(watching.machine.waitingAlerts == 1)
     }
 
-    @Test func `what is held back waits, and starts when nothing is in its way any more`() throws {
+    @Test func `a held cron trigger starts when the hold ends`() throws {
         let freeze = Freeze(by: "ada", because: "change 12", since: Self.minute(0))
         let plan = try Self.plan(#"{ cron: "0 1 * * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), freeze: freeze, at: Self.minute(30))
@@ -141,7 +141,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `a zone that cannot be read is said, and nothing comes`() throws {
+    @Test func `an unreadable time zone is reported, and nothing fires`() throws {
         let plan = try Self.plan(#"{ cron: "0 1 * * *", timezone: Europe/Berlin }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(0))
         watching.wait(.minutes(1_500))
@@ -152,7 +152,7 @@ import Testing
         )
     }
 
-    @Test func `another configuration goes on with the times that stay`() throws {
+    @Test func `a reload keeps the unchanged schedules`() throws {
         let plan = try Self.plan(#"{ cron: "0 1 * * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(30))
         watching.reconfigure([plan], settings: Self.settings())
@@ -166,7 +166,7 @@ import Testing
 
     // MARK: Resolved triggers
 
-    @Test func `a run whose condition does not hold any more is told so, once`() throws {
+    @Test func `a run whose condition has resolved is notified once`() throws {
         let plan = try Watching.plan(trigger: "for: 0s")
         var watching = Watching([plan])
         watching.answer(["serving": .bool(false)], from: "n1")
@@ -200,7 +200,7 @@ import Testing
         (["serving": .bool(false), "problem": .string("no disk")], "no disk"),
         (["serving": .bool(false)], "it is not serving"),
     ])
-    func `why a node is down is always said`(facts: [String: Fact], reason: String) {
+    func `the reason why a node is down is always logged`(facts: [String: Fact], reason: String) {
         var watching = Watching([])
         watching.wait(.seconds(20))
         watching.answer(facts, from: "n2")
@@ -209,7 +209,7 @@ import Testing
     }
 
     @Test(arguments: [(90, 80), (-60, 230)] as [(Int64, Int64)])
-    func `a time comes by the machine's clock after that was set`(minutes: Int64, left: Int64) throws {
+    func `a cron trigger follows a clock adjustment`(minutes: Int64, left: Int64) throws {
         let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(1_440 + 10))
         watching.send(.clockWasSet(ahead: .minutes(minutes), at: watching.now))
@@ -220,7 +220,7 @@ import Testing
         #expect(watching.machine.timesHandled == Self.minute(1_440 + 180))
     }
 
-    @Test func `a time that the machine's clock skips was missed`() throws {
+    @Test func `a time skipped by a clock adjustment counts as missed`() throws {
         let plan = try Self.plan(#"{ cron: "0 3 * * *" }"#)
         var watching = Watching([plan], settings: Self.settings(), at: Self.minute(10))
         watching.send(.clockWasSet(ahead: .minutes(600), at: watching.now))

@@ -13,7 +13,7 @@ import Testing
 
     // MARK: Probing
 
-    @Test func `every node is looked at once in each interval, one after the other`() {
+    @Test func `every node is probed once per interval, at staggered times`() {
         var watching = Watching([], nodes: 5)
         watching.wait(.seconds(30))
         let first = watching.looks.filter { $0.node == "n1" }.map(\.at.milliseconds)
@@ -22,7 +22,7 @@ import Testing
         #expect(third == [4_000, 14_000, 24_000])
     }
 
-    @Test func `a node that has not answered is not asked again, and only so many are asked at once`() {
+    @Test func `a node has one probe in flight, and concurrent probes are limited`() {
         let settings = Watching.settings { $0.width = 2 }
         var machine = MonitorMachine(settings: settings, inventory: Watching.inventory(nodes: 4), runbooks: [])
         func looks(_ effects: [MonitorEffect]) -> [NodeName] {
@@ -38,14 +38,14 @@ import Testing
         #expect(looks(machine.handle(.looked([ProbeReport(target: "n3", facts: Self.up)], at: at(9)))) == ["n4"])
     }
 
-    @Test func `after a long pause the looks are spread again instead of being made up for`() {
+    @Test func `after a long pause probes are spread out again instead of catching up`() {
         var watching = Watching([], nodes: 5)
         watching.send(.clockReached(at: Instant(milliseconds: 3_600_000)))
         #expect(watching.looks.count == 2)
         #expect(watching.machine.wakeAt == Instant(milliseconds: 3_602_000))
     }
 
-    @Test func `with less time than there is to do, every node has its turn all the same`() {
+    @Test func `under overload every node is still probed`() {
         let settings = Watching.settings { $0.width = 1 }
         var machine = MonitorMachine(settings: settings, inventory: Watching.inventory(nodes: 9), runbooks: [])
         var effects = machine.handle(.began(at: Instant(milliseconds: 0)))
@@ -60,7 +60,7 @@ import Testing
         #expect(seen.count == 9, "\(seen)")
     }
 
-    @Test func `it takes several looks to change one's mind, and the change is noted once`() {
+    @Test func `health changes only after several probes, and the change is logged once`() {
         var watching = Watching([])
         watching.wait(.seconds(30))
         watching.answer(Self.down, from: "n2")
@@ -73,7 +73,7 @@ import Testing
 
     // MARK: Starting
 
-    @Test func `a runbook starts once when its condition has held for its time`() throws {
+    @Test func `a runbook starts once when its condition has held for its duration`() throws {
         var watching = Watching([try Watching.plan()])
         watching.wait(.seconds(60))
         #expect(watching.launches.isEmpty)
@@ -89,7 +89,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `who only observes is told and starts nothing`() throws {
+    @Test func `observe mode notifies and starts nothing`() throws {
         var watching = Watching([try Watching.plan(autonomy: "observe")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(2))
@@ -99,7 +99,7 @@ import Testing
         #expect(watching.told.first?.contains("autonomy: observe") == true)
     }
 
-    @Test func `people are asked before a run that needs them`() throws {
+    @Test func `a run that needs approval starts with an entry gate`() throws {
         var watching = Watching([try Watching.plan(autonomy: "approve")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(2))
@@ -114,7 +114,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("approval is needed first") == true)
     }
 
-    @Test func `where people must be asked and nobody is named, nothing starts and somebody is told`() throws {
+    @Test func `if approval is needed and no approver exists, nothing starts and that is reported`() throws {
         let settings = Watching.settings { $0.askFrom = [] }
         var watching = Watching([try Watching.plan(autonomy: "approve")], settings: settings)
         watching.answer(Self.down, from: "n1")
@@ -124,7 +124,7 @@ import Testing
         #expect(watching.told.first?.contains("ask: { from:") == true)
     }
 
-    @Test func `a start that failed is told, and not tried again for the same failure`() throws {
+    @Test func `a failed start is reported, and not retried for the same failure`() throws {
         let plan = try Watching.plan()
         let settings = Watching.settings()
         let inventory = Watching.inventory(nodes: 1)
@@ -152,7 +152,7 @@ import Testing
 
     // MARK: Guard rails
 
-    @Test func `nothing starts while frozen, and what still holds starts when the freeze is lifted`() throws {
+    @Test func `nothing starts while frozen, and conditions that still hold start afterwards`() throws {
         let freeze = Freeze(by: "ada", because: "change window", since: Instant(milliseconds: 0))
         var watching = Watching([try Watching.plan()], freeze: freeze)
         watching.answer(Self.down, from: "n1")
@@ -164,7 +164,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `what went away while it was held does not start`() throws {
+    @Test func `a condition that resolved during a hold starts nothing`() throws {
         var watching = Watching([try Watching.plan()])
         watching.send(.froze(Freeze(by: "ada", because: "x", since: watching.now), at: watching.now))
         watching.answer(Self.down, from: "n1")
@@ -178,7 +178,7 @@ import Testing
         #expect(watching.decision()?.kind == .quiet)
     }
 
-    @Test func `a healer that sees less than half of the nodes suspects itself, and says so once`() throws {
+    @Test func `a daemon that reaches under half of the nodes suspects its network, and says so once`() throws {
         var watching = Watching([try Watching.plan(trigger: "for: 5m")], nodes: 4)
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(2))
@@ -196,7 +196,7 @@ import Testing
         #expect(watching.launches.count == 1)
     }
 
-    @Test func `above the panic threshold only what is written for it may begin, and only if people agree`() throws {
+    @Test func `above the panic threshold only mass-failure runbooks start, and only with approval`() throws {
         var calm = Watching([try Watching.plan(head: "")], nodes: 5)
         calm.answer(Self.down, from: "n1", "n2")
         calm.wait(.minutes(2))
@@ -214,7 +214,7 @@ import Testing
         #expect(written.launches.first?.plan[Plan.main].states.first?.step == "may_it_start")
     }
 
-    @Test func `the same again within the hour asks people, and the third time is refused`() throws {
+    @Test func `a second run within the hour needs approval, and a third is refused`() throws {
         let settings = Watching.settings { $0.cooldown = .minutes(1) }
         var watching = Watching([try Watching.plan()], settings: settings)
         for round in 1...3 {
@@ -235,7 +235,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("started 2 times within 1h (run-1, run-2)") == true)
     }
 
-    @Test func `the runs of an earlier life count`() throws {
+    @Test func `runs from before a restart count`() throws {
         let before = (1...2).map { number in
             KnownRun(
                 run: RunID("old-\(number)"),
@@ -252,7 +252,7 @@ import Testing
         #expect(watching.decision()?.reason.contains("old-1, old-2") == true)
     }
 
-    @Test func `between two runs it rests, and then looks again by itself`() throws {
+    @Test func `the cooldown separates two runs, and the trigger is then reevaluated`() throws {
         var watching = Watching([try Watching.plan(trigger: "for: 20s\n    cooldown: 15m")])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
@@ -267,7 +267,7 @@ import Testing
         #expect(watching.launches.count == 2)
     }
 
-    @Test func `a limit holds for its window`() throws {
+    @Test func `a rate limit applies for its window`() throws {
         let trigger = "for: 20s\n    cooldown: 1s\n    limit: 1 per 2h"
         var watching = Watching([try Watching.plan(trigger: trigger)])
         watching.answer(Self.down, from: "n1")
@@ -283,7 +283,7 @@ import Testing
         #expect(watching.launches.count == 2)
     }
 
-    @Test func `two runs at once, and one that waits for people is none of them`() throws {
+    @Test func `two runs may be active at once, not counting one that awaits approval`() throws {
         let plans = try ["a", "b", "c"].map { try Watching.plan($0) }
         let settings = Watching.settings { $0.concurrentRuns = 2 }
         var watching = Watching(plans, settings: settings)
@@ -311,7 +311,7 @@ import Testing
         #expect(watching.launches.map(\.plan.runbook) == ["grave"])
     }
 
-    @Test func `a run that ended and did not help is told, and not started again for that`() throws {
+    @Test func `an ineffective run is reported, and not repeated for the same failure`() throws {
         var watching = Watching([try Watching.plan()])
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
@@ -325,7 +325,7 @@ import Testing
         )
     }
 
-    @Test func `what was decided at night is known in the morning, and the runs that have not ended`() throws {
+    @Test func `past decisions and unfinished runs can be queried later`() throws {
         var watching = Watching([try Watching.plan()], settings: Watching.settings { $0.startsBeforeRefusing = 1 })
         watching.answer(Self.down, from: "n1")
         watching.wait(.minutes(1))
@@ -345,7 +345,7 @@ import Testing
         #expect(watching.machine.unended(of: "heal").isEmpty)
     }
 
-    @Test func `a failure that comes after a run is not held against it`() throws {
+    @Test func `a failure after a run does not count against that run`() throws {
         var watching = Watching([try Watching.plan(trigger: "for: 1s")])
         watching.wait(.seconds(20))
         watching.send(.asked("by-hand", runbook: "heal", by: "ada", isAnyway: false, at: watching.now))
@@ -358,7 +358,7 @@ import Testing
     }
 
     // A condition over many nodes is not evaluated after every probe, and the last node may be the one that matters.
-    @Test func `one of many nodes is noticed as soon as one of few`() throws {
+    @Test func `a failure is detected as quickly in a large fleet as in a small one`() throws {
         for count in [3, 1_000] {
             var watching = Watching([try Watching.plan()], nodes: count)
             watching.wait(.minutes(1))
@@ -371,7 +371,7 @@ import Testing
         }
     }
 
-    @Test func `a storm of messages is held back, counted, and the count is told`() throws {
+    @Test func `a notification storm is rate limited, and the suppressed count is reported`() throws {
         var watching = Watching(
             [try Watching.plan(autonomy: "observe", trigger: "for: 1s")],
             settings: Watching.settings {

@@ -33,7 +33,7 @@ import Testing
         .smtp(.init(server: "smtp://127.0.0.1:\(port)", requireTLS: .never, from: from, to: to))
     }
 
-    @Test func `a mail is understood by somebody else's software, whatever alphabet it is in`() async throws {
+    @Test func `an independent parser reads a mail in any script`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         let text =
@@ -90,7 +90,7 @@ import Testing
         #expect(mail.header("Message-ID")?.contains("\n") == false)
     }
 
-    @Test func `a second delivery is the same mail to the byte`() async throws {
+    @Test func `a second delivery sends an identical mail`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
@@ -103,7 +103,7 @@ import Testing
         #expect(first.header("References") == other.header("References"))
     }
 
-    @Test func `a mail server's no for ever is not repeated, and its no for now is`() async throws {
+    @Test func `a permanent SMTP error is not retried, and a temporary one is`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
@@ -117,7 +117,7 @@ import Testing
         }
     }
 
-    @Test func `a recipient whom the server does not know is remarked upon`() async throws {
+    @Test func `an unknown recipient is mentioned in the report`() async throws {
         let sink = try MailSink()
         defer { sink.stop() }
         try await withWorld { transfer, _ in
@@ -194,7 +194,7 @@ import Testing
         )
     }
 
-    @Test func `chat gets text in which nobody can be called by accident`() async throws {
+    @Test func `chat messages escape mentions`() async throws {
         let requests = Mutex<[ScriptedConnection.Request]>([])
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
@@ -213,7 +213,7 @@ import Testing
     }
 
     @Test(arguments: [500, 503, 429, 408])
-    func `what may pass is sent again under the same key`(status: Int) async throws {
+    func `a transient failure is retried with the same key`(status: Int) async throws {
         let keys = Mutex<[String?]>([])
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
@@ -235,7 +235,7 @@ import Testing
     }
 
     @Test(arguments: [400, 401, 404, 302])
-    func `what will not pass is not sent again`(status: Int) async throws {
+    func `a permanent failure is not retried`(status: Int) async throws {
         let server = try ScriptedServer { connection, _ in
             while let request = connection.request() {
                 connection.answer("\(status) No", body: "bad \(request.header("authorization") ?? "")\u{1b}[2J")
@@ -257,7 +257,7 @@ import Testing
         }
     }
 
-    @Test func `nobody listening is tried again and then reported`() async throws {
+    @Test func `a refused connection is retried and then reported`() async throws {
         let server = try ScriptedServer { _, _ in }
         server.stop()
         try await withWorld { transfer, _ in
@@ -321,7 +321,7 @@ import Testing
 
     // MARK: Configuration
 
-    @Test func `every mistake is found before anything is sent`() async throws {
+    @Test func `every configuration error is found before anything is sent`() async throws {
         let transfer = CurlTransfer()
         let configurations: [String: ChannelConfiguration] = [
             "a": .smtp(.init(server: "mail.example.org", from: "engine@example.org", to: ["ada@example.org"])),

@@ -11,7 +11,7 @@ import Testing
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("foobar", "Zm9vYmFy"),
         ("ÿþ", "w7/Dvg=="),
     ])
-    func `base64 is as RFC 4648 has it`(text: String, encoded: String) {
+    func `base64 follows RFC 4648`(text: String, encoded: String) {
         #expect(Base64.text(Array(text.utf8)) == encoded)
     }
 
@@ -19,7 +19,7 @@ import Testing
         ("plain", "plain\r\n"), ("a=b", "a=3Db\r\n"), ("end ", "end=20\r\n"), ("tab\t", "tab=09\r\n"),
         ("grün", "gr=C3=BCn\r\n"), ("a\nb", "a\r\nb\r\n"), ("", "\r\n"), (".", ".\r\n"), ("\u{7f}", "=7F\r\n"),
     ])
-    func `quoted-printable keeps what is safe and quotes the rest`(text: String, encoded: String) {
+    func `quoted-printable keeps safe characters and encodes the rest`(text: String, encoded: String) {
         #expect(String(decoding: MailText.quotedPrintable(text), as: UTF8.self) == encoded)
     }
 
@@ -78,7 +78,7 @@ import Testing
         "ada@.org",
         "ada@example.org>", "äda@example.org",
     ])
-    func `what could be read as something else is no address`(text: String) {
+    func `an ambiguous address is refused`(text: String) {
         #expect(MailAddress(text) == nil)
     }
 }
@@ -93,7 +93,7 @@ import Testing
         (-1, "1969-12-31T23:59:59.999Z", "Wed, 31 Dec 1969 23:59:59 +0000"),
         (4_102_444_800_000, "2100-01-01T00:00:00.000Z", "Fri, 1 Jan 2100 00:00:00 +0000"),
     ])
-    func `moments are written as calendars have them`(milliseconds: Int64, rfc3339: String, rfc5322: String) {
+    func `timestamps are formatted as in RFC 3339 and RFC 5322`(milliseconds: Int64, rfc3339: String, rfc5322: String) {
         let time = CivilDateTime(unixMilliseconds: milliseconds)
         #expect(time.rfc3339 == rfc3339)
         #expect(time.rfc5322 == rfc5322)
@@ -108,7 +108,7 @@ import Testing
 }
 
 @Suite struct PresentableNoticeTests {
-    @Test func `a long message is cut where everybody sees it`() {
+    @Test func `a long message is truncated with a visible marker`() {
         let notice = Notice.sample(message: String(repeating: "ü", count: 10_000)).presentable
         #expect(notice.message.hasPrefix("üü"))
         #expect(notice.message.hasSuffix("\n… [cut: 3616 of 20000 bytes left out]"))
@@ -117,7 +117,7 @@ import Testing
         #expect(Notice.sample(message: whole).presentable.message == whole)
     }
 
-    @Test func `control characters and line breaks cannot act`() {
+    @Test func `control characters and line breaks are sanitized`() {
         let notice = Notice.sample(
             title: "a\r\nBcc: eve",
             message: "one\r\ntwo\rthree\u{1b}[2J\u{202e}x\ty",
@@ -128,7 +128,7 @@ import Testing
         #expect(notice.facts == [.init("na me", "va lue")])
     }
 
-    @Test func `too many facts are counted, and a long one is cut`() {
+    @Test func `excess facts are counted, and a long fact is truncated`() {
         let facts = (0..<40).map { Notice.Fact("n\($0)", String(repeating: "v", count: 600)) }
         let notice = Notice.sample(facts: facts).presentable
         #expect(notice.facts.count == 33)

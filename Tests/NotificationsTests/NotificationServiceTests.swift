@@ -14,7 +14,7 @@ import Testing
         NotificationService(directory: ChannelDirectory(channels), clock: clock)
     }
 
-    @Test func `what passes is tried again after longer and longer pauses`() async {
+    @Test func `a transient failure is retried with backoff`() async {
         let clock = ImmediateClock()
         let channel = ListedChannel([.failure(Self.passing), .failure(Self.passing), .success("hm")])
         let reports = await Self.service(["a": channel], clock).deliver(.sample(), to: ["a"])
@@ -26,7 +26,7 @@ import Testing
         #expect(clock.sleeps == [.seconds(1), .seconds(2)])
     }
 
-    @Test func `what lasts is not tried again`() async {
+    @Test func `a permanent failure is not retried`() async {
         let clock = ImmediateClock()
         let channel = ListedChannel([.failure(Self.lasting)])
         let reports = await Self.service(["a": channel], clock).deliver(.sample(), to: ["a"])
@@ -35,7 +35,7 @@ import Testing
         #expect(clock.sleeps == [])
     }
 
-    @Test func `three attempts are enough, and a lost answer is remembered`() async {
+    @Test func `delivery stops after three attempts, and remembers a lost response`() async {
         let clock = ImmediateClock()
         let lost = ChannelFailure(message: "silence", isRetriable: true, mayHaveArrived: true)
         let channel = ListedChannel([.failure(lost), .failure(Self.passing), .failure(Self.passing), .success(nil)])
@@ -145,7 +145,7 @@ import Testing
         }
     }
 
-    @Test func `places are handed on in order`() async {
+    @Test func `slots are granted in order`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
         for _ in 0..<DeliveryLimiter.limit {
@@ -156,7 +156,7 @@ import Testing
         #expect(await next == .entered)
     }
 
-    @Test func `patience ends, and a place that is free later serves somebody else`() async {
+    @Test func `a wait for a slot times out, and the slot later goes to another task`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
         for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
@@ -166,7 +166,7 @@ import Testing
         #expect(await places.enter(patience: .milliseconds(10), clock: clock) == .timedOut)
     }
 
-    @Test func `a cancelled task leaves the line`() async {
+    @Test func `a cancelled task leaves the queue`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
         for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }
@@ -179,7 +179,7 @@ import Testing
 
     // No slot is lost or granted twice, whenever a task gives up. After many tasks with short timeouts, some of them
     // cancelled, all slots must be free.
-    @Test func `places survive a crowd`() async {
+    @Test func `the limit holds under contention`() async {
         let places = DeliveryLimiter()
         let inside = Attendance()
         await withTaskGroup(of: Void.self) { group in
@@ -207,7 +207,7 @@ import Testing
         #expect(await places.enter(patience: .milliseconds(1), clock: ContinuousClock()) == .timedOut)
     }
 
-    @Test func `a line that is full turns away`() async {
+    @Test func `a full queue rejects new tasks`() async {
         let places = DeliveryLimiter()
         let clock = ContinuousClock()
         for _ in 0..<DeliveryLimiter.limit { _ = await places.enter(patience: .seconds(50), clock: clock) }

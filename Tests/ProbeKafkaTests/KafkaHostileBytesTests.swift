@@ -56,14 +56,14 @@ import Testing
         + cases(ListGroupsRequest()) + cases(OffsetFetchRequest(group: "billing"))
         + cases(ListReassignmentsRequest()) + cases(DescribeQuorumRequest()) + cases(DescribeClusterRequest())
 
-    @Test func `every version of every answer is read to its last byte`() {
+    @Test func `every version of every response is parsed completely`() {
         #expect(Self.all.count == 46)
         for (number, one) in Self.all.enumerated() {
             #expect(one.read(one.frame), "answer \(number) of \(one.frame.count) bytes")
         }
     }
 
-    @Test func `an answer that ends early is refused at every byte`() {
+    @Test func `a response truncated at any byte is refused`() {
         for one in Self.all {
             for length in 0..<one.frame.count {
                 #expect(!one.read(Array(one.frame.prefix(length))))
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    @Test func `changed bytes are read or refused, and nothing else`() {
+    @Test func `mutated bytes are parsed or refused without a crash`() {
         var random = SeededGenerator(seed: 20_261)
         var refused = 0
         for round in 0..<15_000 {
@@ -93,7 +93,7 @@ import Testing
         #expect(refused > 5_000)
     }
 
-    @Test func `noise is refused`() {
+    @Test func `random bytes are refused`() {
         var random = SeededGenerator(seed: 7)
         var accepted: [String] = []
         for round in 0..<10_000 {

@@ -42,7 +42,7 @@ import Testing
         return await probe.ask([.lag], using: self.prober)
     }
 
-    @Test func `each broker tells of the groups it coordinates`() async throws {
+    @Test func `each broker reports the lag of the groups that it coordinates`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         let first = await self.ask(stage, 1)
@@ -52,7 +52,7 @@ import Testing
         #expect(second.problems.isEmpty && second.lagMessages == 0 && second.lagSeconds == 0)
     }
 
-    @Test(arguments: KafkaAPI.listOffsets.versions) func `every version of the offsets shows the same`(
+    @Test(arguments: KafkaAPI.listOffsets.versions) func `every version of the offset requests gives the same lag`(
         version: Int16
     ) async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
@@ -67,7 +67,7 @@ import Testing
         #expect(report.problems.isEmpty && report.lagMessages == 60 && report.lagSeconds == 590)
     }
 
-    @Test func `a leader that cannot be asked leaves the lag unknown`() async throws {
+    @Test func `an unreachable leader leaves the lag unknown`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(2, 2, .hangUp)
@@ -76,7 +76,7 @@ import Testing
         #expect(report.problem?.contains("ListOffsets") == true)
     }
 
-    @Test func `a leader that moved on leaves the lag unknown`() async throws {
+    @Test func `a leader change leaves the lag unknown`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         // Broker 2 already knows that it is no longer the leader, but broker 1 does not know about the change.
@@ -86,7 +86,7 @@ import Testing
         #expect(report.lagMessages == nil && report.problem?.contains("NOT_LEADER_OR_FOLLOWER") == true)
     }
 
-    @Test func `offsets of a deleted topic, and records deleted unread, are no lag`() async throws {
+    @Test func `a deleted topic and records deleted unread do not count as lag`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[1].start = 995
         scene.groups["billing"] = (1, ["orders": [1: 3], "gone": [0: 7]])
@@ -96,7 +96,7 @@ import Testing
         #expect(report.problems.isEmpty && report.lagMessages == 5 && report.lagSeconds == 40)
     }
 
-    @Test func `a group ahead of the log's end is none behind it`() async throws {
+    @Test func `a group ahead of the log end has zero lag`() async throws {
         var scene = Self.scene
         scene.groups["billing"] = (1, ["orders": [0: 2_000]])
         let stage = try ScriptedBroker(scene, brokers: [1, 2])
@@ -105,7 +105,7 @@ import Testing
         #expect(report.problems.isEmpty && report.lagMessages == 0 && report.lagSeconds == 0)
     }
 
-    @Test func `offsets without a record behind them have a number and no age`() async throws {
+    @Test func `offsets without records count as messages but have no age`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[1].records = []
         let stage = try ScriptedBroker(scene, brokers: [1, 2])
@@ -114,7 +114,7 @@ import Testing
         #expect(report.problems.isEmpty && report.lagMessages == 60 && report.lagSeconds == 0)
     }
 
-    @Test func `records without a time leave the age unknown and the number known`() async throws {
+    @Test func `records without timestamps leave the age unknown and the count known`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[1].hidesTimes = true
         let stage = try ScriptedBroker(scene, brokers: [1, 2])
@@ -124,7 +124,7 @@ import Testing
         #expect(report.problem?.contains("UNSUPPORTED_FOR_MESSAGE_FORMAT") == true)
     }
 
-    @Test func `silence while looking for times ends with the time allowed`() async throws {
+    @Test func `an unanswered timestamp search ends at the timeout`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, 9, .silence)

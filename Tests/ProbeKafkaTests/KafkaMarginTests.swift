@@ -33,11 +33,11 @@ import Testing
         return await probe.partitionsKept(using: try SocketProber())
     }
 
-    @Test func `a broker may go while every partition has one replica to spare`() async throws {
+    @Test func `a broker may stop while every partition has a spare replica`() async throws {
         #expect(try await self.kept(by: 1, inSync: [1, 2, 3]) == 0)
     }
 
-    @Test func `those in sync keep a partition that has none to spare, and the one that lags does not`() async throws {
+    @Test func `a partition without a spare replica needs its in-sync brokers, not the lagging one`() async throws {
         #expect(try await self.kept(by: 1, inSync: [1, 2]) == 1)
         #expect(try await self.kept(by: 3, inSync: [1, 2]) == 0)
     }

@@ -17,7 +17,7 @@ import Testing
         }
     }
 
-    @Test func `requests are what other clients send`() {
+    @Test func `requests match the bytes that other clients send`() {
         // Sent to librdkafka's mock cluster, and answered by it.
         let versions = ApiVersionsRequest().frame(version: 0, correlation: 1, client: "sh")
         #expect(versions == Self.bytes("0000000c 0012 0000 00000001 0002 7368"))
@@ -27,7 +27,7 @@ import Testing
         #expect(new == Self.bytes("00000013 0003 0008 00000003 0002 7368 ffffffff 00 00 00"))
     }
 
-    @Test func `a flexible request has tags behind its header and its body`() {
+    @Test func `a flexible request has tagged fields after its header and its body`() {
         let versions = ApiVersionsRequest().frame(version: 3, correlation: 1, client: "sh")
         #expect(versions == Self.bytes("00000019 0012 0003 00000001 0002 7368 00 09 73656c666865616c 02 31 00"))
         let metadata = MetadataRequest(topics: .named(["t"])).frame(version: 12, correlation: 2, client: "sh")
@@ -46,7 +46,7 @@ import Testing
         )
     }
 
-    @Test func `answers that a real broker gave are read`() throws {
+    @Test func `responses recorded from a real broker are parsed`() throws {
         // Tansu 0.6.0 without topics.
         let metadata = Self.bytes(
             """
@@ -59,7 +59,7 @@ import Testing
         #expect(reply.clusterID == "tansu_cluster" && reply.controller == 111 && reply.topics.isEmpty)
     }
 
-    @Test func `an answer to another request is refused`() throws {
+    @Test func `a response to another request is refused`() throws {
         let answer = Self.bytes("00000004 0000 00000000")
         #expect(throws: KafkaWireError(message: "an answer to request 4 instead of 5")) {
             try ApiVersionsRequest().reply(in: answer, version: 0, correlation: 5)
@@ -69,7 +69,7 @@ import Testing
         }
     }
 
-    @Test func `a refused version comes in the oldest form and says what is offered`() throws {
+    @Test func `an unsupported-version response has the oldest format and lists the versions`() throws {
         let answer = Self.bytes("00000001 0023 00000001 0012 0000 0002")
         let reply = try ApiVersionsRequest().reply(in: answer, version: 3, correlation: 1)
         #expect(reply.error == .unsupportedVersion && reply.version(of: .apiVersions) == 2)
@@ -80,13 +80,13 @@ import Testing
             (0...20, 12), (9...11, 11), (12...14, 12), (0...3, 3), (13...15, nil), (0...0, nil),
         ] as [(ClosedRange<Int16>, Int16?)]
     )
-    func `the highest version that both sides speak is taken`(theirs: ClosedRange<Int16>, expected: Int16?) {
+    func `the highest version that both sides support is chosen`(theirs: ClosedRange<Int16>, expected: Int16?) {
         let reply = ApiVersionsRequest.Reply(error: .none, versions: [3: theirs])
         #expect(reply.version(of: .metadata) == expected)
         #expect(reply.version(of: .listOffsets) == nil)
     }
 
-    @Test func `numbers of variable length end within five bytes`() throws {
+    @Test func `a varint has at most five bytes`() throws {
         for value in [0, 1, 127, 128, 300, 16_384, Int(UInt32.max)] {
             var writer = KafkaWriter()
             writer.writeUnsigned(value)
@@ -100,7 +100,7 @@ import Testing
         }
     }
 
-    @Test func `a list is believed as far as the bytes can hold it`() throws {
+    @Test func `an array length is checked against the remaining bytes`() throws {
         for (count, isFlexible) in [(Int32.max, false), (-2, false), (3, false), (Int32.max, true)] {
             var writer = KafkaWriter(isFlexible: isFlexible)
             if isFlexible { writer.writeUnsigned(Int(count)) } else { writer.write(count) }
@@ -113,7 +113,7 @@ import Testing
         #expect(try none.readCount(ofAtLeast: 4) == nil)
     }
 
-    @Test func `texts of impossible length or that are no text are refused`() {
+    @Test func `strings with an impossible length or invalid UTF-8 are refused`() {
         for bytes in [[0x7F, 0xFF, 0x41], [0x80, 0x00], [0xFF, 0xFE], [0, 1, 0xFF]] as [[UInt8]] {
             var reader = KafkaReader(bytes)
             #expect(throws: KafkaWireError.self) { try reader.readString() }

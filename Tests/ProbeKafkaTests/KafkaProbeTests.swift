@@ -49,7 +49,7 @@ import Testing
 
     // MARK: Well-behaved brokers
 
-    @Test func `a whole cluster is seen whole from each broker`() async throws {
+    @Test func `every broker of a healthy cluster reports it as healthy`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         for id in 1...3 as ClosedRange<Int32> {
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    @Test func `partitions are counted by what they lack`() async throws {
+    @Test func `under-replicated and offline partitions are counted`() async throws {
         var scene = Self.scene
         scene.alive = [1, 2]
         scene.topics["orders"]?[0].inSync = [1, 2]
@@ -82,7 +82,7 @@ import Testing
         #expect(report.atMinISR == 1 && report.underMinISR == 2)
     }
 
-    @Test func `a replica that is being added is not missed yet`() async throws {
+    @Test func `a replica that is being added does not count as missing`() async throws {
         var scene = Self.scene
         scene.topics["orders"]?[0].replicas = [1, 2, 3, 4]
         scene.topics["orders"]?[0].adding = [4]
@@ -108,7 +108,7 @@ import Testing
         #expect(report.needAllReplicas == count && report.underReplicated == nil && report.problems.isEmpty)
     }
 
-    @Test func `metadata alone asks for no partition`() async throws {
+    @Test func `a metadata-only probe requests no partitions`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage, 1, [.metadata])
@@ -116,7 +116,7 @@ import Testing
         #expect(stage.asked(of: 1) == ["18v3", "3v12"] && stage.asked(of: 2) == ["18v3", "3v12"])
     }
 
-    @Test(arguments: KafkaAPI.metadata.versions) func `every version of Metadata shows the same`(
+    @Test(arguments: KafkaAPI.metadata.versions) func `every version of Metadata gives the same facts`(
         version: Int16
     ) async throws {
         var scene = Self.scene
@@ -147,7 +147,7 @@ import Testing
 
     // MARK: Untrusted views
 
-    @Test func `a broker cut off from its controller is not believed`() async throws {
+    @Test func `a broker cut off from its controller gives unknown facts`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(1)
@@ -161,7 +161,7 @@ import Testing
         #expect(report.problem?.contains("it lists the brokers 2, 3, but this broker lists 1, 2, 3") == true)
     }
 
-    @Test func `partitions on which two brokers disagree are unknown, and the rest is known`() async throws {
+    @Test func `counts are unknown if two brokers disagree, and other facts remain`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(1)
@@ -172,7 +172,7 @@ import Testing
         #expect(report.problem?.contains("1 under-replicated and 0 offline, while this broker reports 0") == true)
     }
 
-    @Test func `a controller that others have replaced is not believed`() async throws {
+    @Test func `a replaced controller gives unknown facts`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.cutOff(2)
@@ -182,7 +182,7 @@ import Testing
         #expect(report.problem?.contains("its controller is 3, but this broker's is 2") == true)
     }
 
-    @Test func `what a dead controller would have to confirm is unknown`() async throws {
+    @Test func `facts that a dead controller would have to confirm are unknown`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         stage.kill(2)
@@ -191,7 +191,7 @@ import Testing
         #expect(report.problem?.contains("connection refused") == true)
     }
 
-    @Test func `a broker that the others do not count is not serving`() async throws {
+    @Test func `a broker that the others do not list is not serving`() async throws {
         var scene = Self.scene
         scene.alive = [2, 3]
         let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
@@ -200,7 +200,7 @@ import Testing
         #expect(report.answered == true && report.serving == false && report.controller == false)
     }
 
-    @Test func `the only one alive is believed`() async throws {
+    @Test func `the metadata of the only live broker is trusted`() async throws {
         var scene = Self.scene
         scene.alive = [1]
         scene.controller = 1
@@ -215,7 +215,7 @@ import Testing
         #expect(report.underReplicated == 6 && report.offline == 0 && report.underMinISR == 6)
     }
 
-    @Test func `without a controller nothing is said of the cluster`() async throws {
+    @Test func `without a controller the cluster facts are unknown`() async throws {
         var scene = Self.scene
         scene.controller = -1
         let stage = try ScriptedBroker(scene, brokers: [1, 2, 3])
@@ -225,7 +225,7 @@ import Testing
         #expect(report.problem?.contains("no controller") == true)
     }
 
-    @Test func `another broker behind the address, or another cluster, is noticed`() async throws {
+    @Test func `a different broker or cluster at the address is detected`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         var probe = KafkaProbe(
@@ -251,7 +251,7 @@ import Testing
         #expect(foreign.problem?.contains("the configuration expects 'c2'") == true)
     }
 
-    @Test func `without an id in the configuration the advertised address tells which broker it is`() async throws {
+    @Test func `without a configured id the advertised address identifies the broker`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let told = await self.ask(stage, 2, knowsID: false)
@@ -268,7 +268,7 @@ import Testing
 
     // MARK: Controller quorum
 
-    @Test func `the active controller is who leads the quorum`() async throws {
+    @Test func `the active controller is the quorum leader`() async throws {
         var scene = Self.scene
         scene.voters = [(1, 0), (2, 100), (3, 60_000)]
         scene.controller = 1
@@ -294,7 +294,7 @@ import Testing
         #expect(report.reassigning == nil && !stage.asked(of: 1).contains("46v0"))
     }
 
-    @Test func `a controller's own listener is asked for the quorum`() async throws {
+    @Test func `a controller's own listener is queried for the quorum`() async throws {
         var scene = Self.scene
         scene.voters = [(1, 0), (2, 100), (3, 200)]
         scene.controller = 3
@@ -306,7 +306,7 @@ import Testing
         #expect(report.quorumLeader == 3 && report.syncedVoters == 3 && report.clusterID == "c1")
     }
 
-    @Test func `where ZooKeeper elects the controller there is no quorum to ask`() async throws {
+    @Test func `a ZooKeeper-mode cluster has no KRaft quorum to query`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2, 3])
         defer { stage.stop() }
         let report = await self.ask(stage, 1, [.quorum])

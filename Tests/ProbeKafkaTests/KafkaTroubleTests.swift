@@ -55,7 +55,7 @@ import Testing
         #expect(report.serving == false && report.controller == nil && report.offline == nil)
     }
 
-    @Test(arguments: [18, 3] as [Int16]) func `silence makes nothing false`(api: Int16) async throws {
+    @Test(arguments: [18, 3] as [Int16]) func `a timeout makes no fact false`(api: Int16) async throws {
         let report = try await self.ask(with: .silence, at: api, timeout: .milliseconds(700))
         #expect(report.answered != false && report.serving != false && report.controller != false)
         #expect(report.atMinISR == nil && report.problem != nil)
@@ -72,7 +72,7 @@ import Testing
         #expect(report.offline == nil)
     }
 
-    @Test(arguments: [18, 3] as [Int16]) func `half an answer is none`(api: Int16) async throws {
+    @Test(arguments: [18, 3] as [Int16]) func `a partial response is not used`(api: Int16) async throws {
         for count in [1, 3, 4, 7, 20] {
             let cut = try await self.ask(with: .cut(after: count), at: api)
             #expect(cut.serving == nil && cut.offline == nil && cut.problem?.contains("closed the connection") == true)
@@ -81,7 +81,7 @@ import Testing
         #expect(stalled.serving == nil && stalled.problem != nil)
     }
 
-    @Test func `an answer with the wrong number is refused`() async throws {
+    @Test func `a response with the wrong correlation id is refused`() async throws {
         let report = try await self.ask(with: .wrongNumber, at: 3)
         #expect(report.answered == true && report.serving == nil)
         #expect(report.problem?.contains("an answer to request") == true)
@@ -95,13 +95,13 @@ import Testing
             (Array("SSH-2.0-x\r\n".utf8), "speaks SSH"),
         ] as [([UInt8], String)]
     )
-    func `what is no answer of Kafka is said to be that`(bytes: [UInt8], problem: String) async throws {
+    func `a response that is not Kafka's is reported`(bytes: [UInt8], problem: String) async throws {
         let report = try await self.ask(with: .bytes(bytes), at: 18)
         #expect(report.answered == nil && report.serving == nil)
         #expect(report.problem?.contains(problem) == true, "\(report.problem ?? "no problem")")
     }
 
-    @Test func `an old broker that refuses the version is asked in the oldest`() async throws {
+    @Test func `an old broker that refuses the version is retried with an older one`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.offer(1, [3: 0...7, 18: 0...2, 32: 0...2])
@@ -110,7 +110,7 @@ import Testing
         #expect(Array(stage.asked(of: 1).prefix(3)) == ["18v3", "18v2", "3v7"])
     }
 
-    @Test func `a broker that hangs up on the version is asked in the oldest, once more`() async throws {
+    @Test func `a broker that disconnects on the version is retried once with the oldest`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(1, 18, .hangUp)
@@ -128,7 +128,7 @@ import Testing
         #expect(report.problem?.contains("no version of this request") == true)
     }
 
-    @Test func `another broker that is silent leaves the counts unknown and time for the answer`() async throws {
+    @Test func `an unresponsive peer leaves the counts unknown without timing out the probe`() async throws {
         let stage = try ScriptedBroker(Self.scene, brokers: [1, 2])
         defer { stage.stop() }
         stage.trouble(2, 3, .silence)
@@ -137,7 +137,7 @@ import Testing
         #expect(report.problem != nil)
     }
 
-    @Test func `a list of brokers that lead nowhere is no way to make us go there`() async throws {
+    @Test func `advertised brokers that cannot be reached give unknown facts`() async throws {
         // Broker 2 advertises port 9, on which nothing listens, so it does not count.
         let stage = try ScriptedBroker(Self.scene, brokers: [1])
         defer { stage.stop() }

@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(arguments: 0..<400)
-    func `the age is found within its grain, whatever the log is like`(seed: UInt64) throws {
+    func `the age is found within its resolution for any log`(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         var time = Self.now - Int64(random.pick(below: 30 * 86_400_000))
         var offset = Int64(random.pick(below: 1_000))
@@ -62,7 +62,7 @@ import Testing
         #expect(questions <= 90)
     }
 
-    @Test func `what may be a mark of a transaction or an unread record is not guessed`() {
+    @Test func `an offset that may be a transaction marker or an unread record is unclear`() {
         // Record 10 is a transaction marker, which has an offset but is never read. A recent record then follows it.
         let ending = Log(records: [(8, Self.now - 9_000_000), (9, Self.now - 8_000_000)])
         #expect(self.search(ending, 10).result == .unclear(most: 8_000_000))
@@ -73,24 +73,24 @@ import Testing
         #expect(self.search(busy, 10).result == .age(8_000_000))
     }
 
-    @Test func `a young record after days of silence is young`() {
+    @Test func `a recent record after days of inactivity has a small age`() {
         let log = Log(records: [(9, Self.now - 400_000_000), (10, Self.now - 5_000)])
         let (result, questions) = self.search(log, 10)
         #expect(result == .age(5_000) && questions < 5)
     }
 
-    @Test func `everything unread is as old as the first record`() {
+    @Test func `the age of a fully unread log is that of its first record`() {
         let log = Log(records: [(0, Self.now - 70_000), (1, Self.now - 60_000)])
         let (result, questions) = self.search(log, 0)
         #expect(result == .age(70_000) && questions == 1)
     }
 
-    @Test func `records from a clock that is ahead have no age`() {
+    @Test func `records with future timestamps have age zero`() {
         let log = Log(records: [(0, Self.now + 1_000), (1, Self.now + 40_000), (2, Self.now + 50_000)])
         #expect(self.search(log, 2).result == .age(0))
     }
 
-    @Test func `times out of order end the search all the same`() {
+    @Test func `the search terminates with out-of-order timestamps`() {
         for seed in 0..<200 as Range<UInt64> {
             var random = SeededGenerator(seed: seed)
             let log = Log(

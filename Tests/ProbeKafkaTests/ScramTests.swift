@@ -25,7 +25,7 @@ import Testing
     private static let challenge =
         "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096"
 
-    @Test func `the example of RFC 7677 comes out as it stands there`() throws {
+    @Test func `the exchange matches the example of RFC 7677`() throws {
         var dialogue = Self.dialogue()
         #expect(String(decoding: dialogue.beginning, as: UTF8.self) == "n,,n=user,r=rOprNGfwEbeRWgbNEkqO")
         let proof = try dialogue.proof(for: Array(Self.challenge.utf8))
@@ -61,12 +61,12 @@ import Testing
         "r=rOprNGfwEbeRWgbNEkqOx,s=W22ZaJ0S,i=999999999999", "r=rOprNGfwEbeRWgbNEkqOx,s=*,i=4096",
         "r=rOprNGfwEbeRWgbNEkqOx,i=4096", "m=x,r=rOprNGfwEbeRWgbNEkqOx,s=W22ZaJ0S,i=4096",
     ])
-    func `a question that would give the password away is not answered`(challenge: String) {
+    func `a challenge that would expose the password is not answered`(challenge: String) {
         var dialogue = Self.dialogue()
         #expect(throws: ScramExchange.ParseError.self) { try dialogue.proof(for: Array(challenge.utf8)) }
     }
 
-    @Test func `signs that mean something are written otherwise in names`() {
+    @Test func `special characters in user names are escaped`() {
         let beginning = Self.dialogue(user: "a=b,c").beginning
         #expect(String(decoding: beginning, as: UTF8.self) == "n,,n=a=3Db=2Cc,r=rOprNGfwEbeRWgbNEkqO")
     }

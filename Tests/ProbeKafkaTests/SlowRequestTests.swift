@@ -97,7 +97,7 @@ import Testing
         #expect(request.held(after: .init(count: 2, sentAt: 0, state: 6), now: 0) == 0)
     }
 
-    @Test func `a forwarded request is repeated when the broker has given it up`() {
+    @Test func `a forwarded request is repeated after the broker has timed it out`() {
         let request = SlowRequest(api: .describeQuorum)
         let first = RequestLedger.Entry(count: 1, sentAt: 0, state: 0)
         #expect(request.held(after: first, now: 60_000) == nil && request.held(after: first, now: 65_000) == 0)

@@ -35,7 +35,7 @@ struct TansuTests {
         return await probe.ask(questions, using: self.prober)
     }
 
-    @Test func `a real broker is known by its answers`() async throws {
+    @Test func `a real broker is identified from its responses`() async throws {
         let broker = try await TansuBroker(using: self.prober)
         let report = await self.ask(broker, [.metadata])
         #expect(report.problems.isEmpty)
@@ -43,7 +43,7 @@ struct TansuTests {
         #expect(report.id == 111 && report.clusterID == "tansu_cluster" && report.brokers == 1)
     }
 
-    @Test func `its partitions are counted`() async throws {
+    @Test func `the partitions of a real broker are counted`() async throws {
         let broker = try await TansuBroker(using: self.prober)
         try await broker.createTopic("orders", partitions: 3)
         let report = await self.ask(broker, [.metadata, .replication])
@@ -104,7 +104,7 @@ struct TansuTests {
         #expect(some.lagMessages == nil && some.lagSeconds == nil && some.problem?.contains("OffsetFetch") == true)
     }
 
-    @Test func `frozen it is unknown, and dead it is down`() async throws {
+    @Test func `a frozen broker is unknown, and a dead one is down`() async throws {
         let broker = try await TansuBroker(using: self.prober)
         try await broker.freeze()
         let frozen = await self.ask(broker, [.metadata, .replication, .lag], timeout: .seconds(1))

@@ -77,7 +77,7 @@ import Testing
         )
     }
 
-    @Test func `Jetty's page for a null pointer means not serving, any other status means nothing`() {
+    @Test func `Jetty's null-pointer page means not serving, and other statuses are garbage`() {
         let page = "<html><head><title>Error 500 java.lang.NullPointerException</title></head></html>"
         #expect(self.answer(status: "500 Server Error", type: "text/html;charset=iso-8859-1", page) == .notServing)
         #expect(self.answer(status: "500 Server Error", type: "application/json", "{}") == .garbage("HTTP status 500"))
@@ -92,14 +92,14 @@ import Testing
         }
     }
 
-    @Test func `a refused or silent AdminServer is told apart from an answer`() {
+    @Test func `a refused connection and a timeout are distinguished from a response`() {
         #expect(AdminAnswer(.failed(.refused)) == .refused)
         #expect(AdminAnswer(.failed(.timedOut(phase: .reply))) == .unknown(.timedOut(phase: .reply)))
         #expect(AdminAnswer(.malformed("x")) == .garbage("x"))
     }
 
     @Test(arguments: [#"{"command":"zabstate"}"#, #"{"command":"zabstate","zabstate":1,"voting":true}"#])
-    func `zabstate without its essentials is refused`(body: String) {
+    func `zabstate without its required fields is refused`(body: String) {
         #expect(throws: UnreadableAnswer.self) { try ZabState(try self.object(body)) }
         #expect(throws: UnreadableAnswer.self) { try AdminStatistics(try self.object(body)) }
     }

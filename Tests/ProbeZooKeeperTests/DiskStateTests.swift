@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test(arguments: Self.shells)
-    func `a whole member is intact, in every shell`(shell: [String]) throws {
+    func `a healthy member is intact, in every shell`(shell: [String]) throws {
         let folder = try self.whole()
         try folder.write(
             "version-2/snapshot.100000003",
@@ -101,7 +101,7 @@ import Testing
         #expect(state.notes == ["only the header and the end of snapshot.100000003 were checked"])
     }
 
-    @Test func `a preallocated log costs little time, wherever its data ends`() throws {
+    @Test func `a preallocated log is read quickly wherever its data ends`() throws {
         for megabytes in [0, 3, 40] {
             let folder = try self.whole()
             let payload = [UInt8](repeating: 5, count: 1_000_000)
@@ -141,7 +141,7 @@ import Testing
         #expect(state.lastZxid == .atLeast(Zxid(epoch: 1, counter: 1)))
     }
 
-    @Test func `an empty member is lost, whether or not its folders were made`() throws {
+    @Test func `an empty member is lost, whether or not its directories exist`() throws {
         let bare = try Folder()
         #expect(try self.state(bare).verdict == .lost)
         let emptied = try Folder()
@@ -153,7 +153,7 @@ import Testing
         #expect(try self.state(bare, logs: logs).verdict == .lost)
     }
 
-    @Test func `what could not be seen is unknown, never lost`() throws {
+    @Test func `data that could not be inspected is unknown, never lost`() throws {
         let unmounted = try Folder(myID: nil)
         #expect(
             try self.state(unmounted).verdict
@@ -177,7 +177,7 @@ import Testing
     }
 
     @Test(.enabled(if: getuid() == 0 && FileManager.default.isExecutableFile(atPath: "/usr/bin/setpriv")))
-    func `a folder or file that may not be read is unknown`() throws {
+    func `an unreadable directory or file is unknown`() throws {
         let nobody = ["/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
         for (name, mode) in [
             ("", 0o700), ("version-2", 0o700), ("version-2", 0o744), ("version-2/log.100000001", 0o600),
@@ -207,7 +207,7 @@ import Testing
         #expect(reason.contains("snapshot.trust.empty"))
     }
 
-    @Test func `what a server would refuse is damaged`() throws {
+    @Test func `data that a server would refuse is damaged`() throws {
         let table: [(String, (Folder) throws -> Void)] = [
             (
                 "there is no snapshot, and the transaction logs do not start at the first transaction",
@@ -253,7 +253,7 @@ import Testing
         }
     }
 
-    @Test func `what a server bears is intact, with a note`() throws {
+    @Test func `damage that a server tolerates is intact, with a note`() throws {
         // The newest snapshot is corrupt, and an older one is intact.
         let folder = try self.whole()
         try folder.write("version-2/snapshot.100000005", [1, 2, 3])
@@ -308,7 +308,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: parent.path + "/pwned"))
     }
 
-    @Test func `output that is cut, changed or foreign is unknown`() throws {
+    @Test func `truncated, altered or unrelated output is unknown`() throws {
         let folder = try self.whole()
         let output = try withExtendedLifetime(folder) { try runDiskScript(data: folder.path).output }
         #expect(ZooKeeperDiskState(scriptOutput: output).verdict == .intact)
@@ -336,7 +336,7 @@ import Testing
         }
     }
 
-    @Test func `base64 is read as it is written`() {
+    @Test func `base64 is decoded, and invalid input is refused`() {
         for (text, bytes) in [("", ""), ("Zg==", "f"), ("Zm8=", "fo"), ("Zm9v", "foo"), ("Zm9vYg==", "foob")] {
             var decoder = Base64Decoder()
             let isRead = decoder.add(Array(text.utf8)[...])

@@ -106,14 +106,14 @@ enum Captured {
 }
 
 @Suite struct FourLetterWordTests {
-    @Test func `only words that read can be said`() {
+    @Test func `only read-only four-letter words are available`() {
         #expect(FourLetterWord.allCases.map(\.rawValue).sorted() == ["conf", "isro", "mntr", "ruok", "srvr"])
         let exchange = FourLetterWord.srvr.exchange(with: "10.0.0.1", port: 2_181, timeout: .seconds(2))
         #expect(exchange.send == "srvr".bytes)
         #expect(exchange.until == .end)
     }
 
-    @Test func `what a socket brought is told apart`() {
+    @Test func `socket replies are classified`() {
         let cases: [(SocketReply, FourLetterAnswer)] = [
             (reply(.completed, "imok"), .text("imok")),
             (reply(.completed, Captured.notServing), .notServing),
@@ -160,7 +160,7 @@ enum Captured {
         #expect(old.averageLatencyMilliseconds == 3)
     }
 
-    @Test func `a mode from the future is neither serving nor not`() throws {
+    @Test func `an unknown mode leaves serving unknown`() throws {
         let text = Captured.srvrLeader.replacing("leader", with: "witness")
         let mode = try ServerSummary(parsing: text).mode
         #expect(mode == .unknown("witness"))
@@ -198,7 +198,7 @@ enum Captured {
         #expect(throws: UnreadableAnswer.self) { try ServerMonitor(parsing: text) }
     }
 
-    @Test func `conf names the members, voters apart from observers`() throws {
+    @Test func `conf lists the members and separates voters from observers`() throws {
         let configuration = try ServerConfiguration(parsing: Captured.conf)
         #expect(configuration.clientPort == 2_181)
         #expect(configuration.dataDirectory == "/var/lib/zookeeper/version-2")
@@ -222,7 +222,7 @@ enum Captured {
         #expect(throws: UnreadableAnswer.self) { try ServerConfiguration(parsing: text) }
     }
 
-    @Test func `isro and ruok are read, and nothing else passes for them`() throws {
+    @Test func `isro and ruok are parsed, and other replies are refused`() throws {
         #expect(try WriteReadiness(parsing: "rw") == .readWrite)
         #expect(try WriteReadiness(parsing: "ro\n") == .readOnly)
         #expect(try WriteReadiness(parsing: "null") == .none)

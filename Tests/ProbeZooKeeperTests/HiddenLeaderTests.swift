@@ -60,7 +60,7 @@ extension ZooKeeperServerTests {
         try change(String(contentsOf: file, encoding: .utf8)).write(to: file, atomically: true, encoding: .utf8)
     }
 
-    @Test func `a leader that serves no clients is found, and a member that is looking is not taken for it`()
+    @Test func `a leader without clients is detected, and not confused with a looking member`()
         async throws
     {
         defer { try? FileManager.default.removeItem(at: self.directory) }

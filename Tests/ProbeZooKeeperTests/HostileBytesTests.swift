@@ -25,7 +25,7 @@ import Testing
 
         """
 
-    @Test func `changed bytes are read or refused, and nothing else`() {
+    @Test func `mutated bytes are parsed or refused without a crash`() {
         // No response from a target can crash the engine. The test deterministically mutates, truncates and repeats
         // parts of valid responses.
         var random = Numbers(state: 8_412)

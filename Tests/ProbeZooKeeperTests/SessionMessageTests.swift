@@ -14,7 +14,7 @@ import Testing
         }
     }
 
-    @Test func `a connect request is spelled as on the wire`() {
+    @Test func `a connect request matches the wire format`() {
         #expect(
             SessionMessage.connect(sessionTimeoutMilliseconds: 4_000)
                 == self.bytes(
@@ -43,7 +43,7 @@ import Testing
         #expect(SessionMessage.request(-2, .ping, SessionMessage.emptyBody) == self.bytes("00000008 fffffffe 0000000b"))
     }
 
-    @Test func `a session is read from 37 bytes, or 36 of an old server`() throws {
+    @Test func `a session reply has 37 bytes, or 36 from an old server`() throws {
         let frame = self.bytes("00000000 00000fa0 0100000000000001 00000010 000102030405060708090a0b0c0d0e0f 00")
         for length in [37, 36] {
             let reply = try ConnectReply(Array(frame.prefix(length)))
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `a read-only server is not taken for a session`() {
+    @Test func `a read-only server does not count as a session`() {
         let header = self.bytes("00000000 0000000100000002 ffffff89")
         #expect(throws: ConnectReply.Refusal.readOnlyServer) { try ConnectReply(header) }
         let session = self.bytes("00000000 00000fa0 0100000000000001 00000010 000102030405060708090a0b0c0d0e0f 01")
@@ -64,7 +64,7 @@ import Testing
         #expect(throws: ConnectReply.Refusal.self) { try ConnectReply([UInt8](repeating: 0, count: length)) }
     }
 
-    @Test func `lengths that cannot be are refused before any memory is taken`() {
+    @Test func `impossible lengths are refused before allocating memory`() {
         for text in ["7fffffff", "fffffffe", "00000005 61"] {
             #expect(throws: JuteError.self) {
                 var reader = JuteReader(self.bytes(text))
@@ -85,7 +85,7 @@ import Testing
         }
     }
 
-    @Test func `numbers, texts and buffers come back as they were written`() throws {
+    @Test func `numbers, strings and buffers round-trip`() throws {
         var writer = JuteWriter()
         writer.write(Int32.min)
         writer.write(Int64(-5))
@@ -103,7 +103,7 @@ import Testing
         #expect(try absent.readStrings() == [])
     }
 
-    @Test func `an error number says what it means`() {
+    @Test func `error codes have descriptions`() {
         #expect(ZooKeeperCode.noNode.description == "no such node")
         #expect(ZooKeeperCode(rawValue: -7_777).description == "error -7777")
     }

@@ -37,7 +37,7 @@ enum DiskWriter {
 @Suite struct TransactionLogTests {
     private let record = DiskWriter.record(Zxid(epoch: 1, counter: 1))
 
-    @Test func `the checksum is Adler's`() {
+    @Test func `the checksum is Adler-32`() {
         #expect(Adler32.of([]) == 1)
         #expect(Adler32.of(Array("Wikipedia".utf8)[...]) == 0x11E6_0398)
         #expect(Adler32.of([UInt8](repeating: 255, count: 100_000)[...]) == 0x149A_302C)
@@ -72,7 +72,7 @@ enum DiskWriter {
         }
     }
 
-    @Test func `a changed byte in any whole record is damage`() {
+    @Test func `a changed byte in a complete record is corruption`() {
         let log = DiskWriter.log(1...3)
         let second = DiskWriter.logHeader.count + self.record.count
         for offset in 0..<self.record.count {
@@ -86,7 +86,7 @@ enum DiskWriter {
         }
     }
 
-    @Test func `a changed byte in the last record is torn or damage, never whole`() {
+    @Test func `a changed byte in the last record is torn or corrupt, never clean`() {
         let log = DiskWriter.log(1...3)
         let last = log.count - self.record.count
         for offset in 0..<self.record.count {
@@ -98,7 +98,7 @@ enum DiskWriter {
         }
     }
 
-    @Test func `a length that cannot be is damage`() {
+    @Test func `an impossible length is corruption`() {
         for length: UInt64 in [0xFFFF_FFFF, 0x8000_0000, 0x7FFF_FFFF, 4_000_000] {
             let bytes = DiskWriter.log(1...2) + DiskWriter.number(7, bytes: 8) + DiskWriter.number(length, bytes: 4)
             guard case .corrupt = TransactionLog(whole: bytes + [1, 2, 3]).end else {
@@ -111,14 +111,14 @@ enum DiskWriter {
     @Test(arguments: [
         [], Array("ZKLG".utf8), [UInt8](repeating: 0, count: 64), Array("ZKSN".utf8) + [UInt8](repeating: 0, count: 60),
     ])
-    func `a file without the header is damage`(bytes: [UInt8]) {
+    func `a file without the header is corrupt`(bytes: [UInt8]) {
         guard case .corrupt(at: 0, _) = TransactionLog(whole: bytes).end else {
             Issue.record("taken for a log")
             return
         }
     }
 
-    @Test func `the last part of a log is read from its first whole record`() {
+    @Test func `the tail of a log is read from its first complete record`() {
         let log = DiskWriter.log(1...50, payload: [UInt8](repeating: 0x42, count: 90))
         for start in [1, 16, 17, 100, 1_000, 1_001, log.count - 150] {
             let read = TransactionLog(lastPart: Array(log[start...]) + [UInt8](repeating: 0, count: 40))
@@ -127,7 +127,7 @@ enum DiskWriter {
         }
     }
 
-    @Test func `damage in the last part is seen, and a part without a record says so`() {
+    @Test func `corruption in the tail is detected, and a tail without a record is reported`() {
         let log = DiskWriter.log(1...50)
         var flipped = Array(log[500...])
         flipped[700] ^= 1
@@ -145,7 +145,7 @@ enum DiskWriter {
         #expect(TransactionLog(lastPart: [UInt8](repeating: 0x42, count: 5_000)).end == .noRecordFound)
     }
 
-    @Test func `a snapshot is whole only with its header, its seal and its checksum`() {
+    @Test func `a snapshot is valid only with its header, seal and checksum`() {
         let whole = DiskWriter.snapshot()
         #expect(SnapshotFile.check(head: whole, tail: nil) == .checksum)
         #expect(SnapshotFile.check(head: Array(whole.prefix(20)), tail: Array(whole.suffix(20))) == .ends)

@@ -32,7 +32,7 @@ import Testing
     private var notServing: FourLetterAnswer { self.word(.completed, Captured.notServing) }
     private var silent: FourLetterAnswer { self.word(.timedOut(phase: .reply)) }
 
-    @Test func `every state of a member as each word shows it`() {
+    @Test func `each four-letter word reports every member state correctly`() {
         let table: [(FourLetterAnswer, answered: Bool?, serving: Bool?, hasProblem: Bool)] = [
             (self.leader, true, true, false),
             (self.notServing, true, false, false),
@@ -60,7 +60,7 @@ import Testing
         }
     }
 
-    @Test func `mntr serves only once the member broadcasts`() {
+    @Test func `mntr means serving only in the broadcast phase`() {
         let leader = self.report(mntr: .text(Captured.mntrLeader))
         #expect(leader.serving == true)
         #expect(leader.mode == .leader)
@@ -73,35 +73,35 @@ import Testing
         #expect(self.report(mntr: .text(Captured.mntrOld)).serving == true)
     }
 
-    @Test func `a word that is not permitted leaves the other's answer standing`() {
+    @Test func `a word that is not whitelisted does not affect the other word's result`() {
         let report = self.report(srvr: self.leader, mntr: .notPermitted)
         #expect(report.answered == true)
         #expect(report.serving == true)
         #expect(report.problem == "mntr is not permitted; add it to 4lw.commands.whitelist")
     }
 
-    @Test func `one silent question does not undo a plain answer to another`() {
+    @Test func `one timeout does not override another word's definite answer`() {
         #expect(self.report(srvr: self.leader, mntr: self.silent).serving == true)
         let report = self.report(srvr: self.notServing, mntr: self.silent)
         #expect(report.answered == true)
         #expect(report.serving == false)
     }
 
-    @Test func `a port that refuses one and swallows another proves nothing`() {
+    @Test func `one refusal and one timeout leave the state unknown`() {
         let report = self.report(srvr: .refused, mntr: self.silent)
         #expect(report.answered == nil)
         #expect(report.serving == nil)
         #expect(report.problem != nil)
     }
 
-    @Test func `answers that disagree leave it open`() {
+    @Test func `conflicting answers leave serving unknown`() {
         let report = self.report(srvr: self.leader, mntr: .notServing)
         #expect(report.answered == true)
         #expect(report.serving == nil)
         #expect(report.problems == ["the responses disagree on whether the member is serving; it is changing state"])
     }
 
-    @Test func `a switched-off AdminServer is no evidence in either direction`() {
+    @Test func `a disabled AdminServer leaves the state unknown`() {
         for admin in [AdminAnswer.refused, .unknown(.timedOut(phase: .connect)), .garbage("HTTP status 404")] {
             #expect(self.report(zabState: admin).answered == nil)
             #expect(self.report(zabState: admin).serving == nil)
@@ -125,7 +125,7 @@ import Testing
         #expect(ZooKeeperReport(merging: answers).serving == nil)
     }
 
-    @Test func `zabstate speaks for a member whose client port is silent`() throws {
+    @Test func `zabstate is used if the client port does not respond`() throws {
         let broadcasting = AdminAnswer.object(try JSON(parsing: AdminServerTests.zabState))
         let alone = AdminAnswer.object(try JSON(parsing: AdminServerTests.zabStateWithoutQuorum))
         let serving = self.report(srvr: .notPermitted, zabState: broadcasting)
@@ -142,7 +142,7 @@ import Testing
         #expect(self.report(zabState: .commandFailed("x")).serving == nil)
     }
 
-    @Test func `a session proves that a member serves; being turned away proves nothing alone`() {
+    @Test func `a session proves that a member serves, but a rejection alone proves nothing`() {
         let found = self.report(clusterID: .found("abc"))
         #expect(found.clusterID == "abc")
         #expect(found.serving == true)
@@ -166,7 +166,7 @@ import Testing
         #expect(self.report(srvr: self.notServing, clusterID: self.session(.turnedAway)).serving == false)
     }
 
-    @Test func `nothing asked is nothing known`() {
+    @Test func `without any query everything is unknown`() {
         let report = self.report()
         #expect(report.answered == nil)
         #expect(report.serving == nil)
@@ -175,7 +175,7 @@ import Testing
         #expect(report.problem == nil)
     }
 
-    @Test func `the disk speaks for the data, and for the zxid of a member that is down`() {
+    @Test func `the disk determines the data state, and the zxid of a member that is down`() {
         var disk = ZooKeeperDiskState.unknown("no route to host")
         #expect(self.report(srvr: .refused, disk: disk).data == .unknown)
         #expect(self.report(srvr: .refused, disk: disk).problem == "disk: no route to host")

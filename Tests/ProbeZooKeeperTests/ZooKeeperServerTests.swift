@@ -31,7 +31,7 @@ struct ZooKeeperServerTests {
         ZooKeeperDiskState(scriptOutput: try runDiskScript(data: server.dataDirectory).output)
     }
 
-    @Test func `a standalone server answers every question`() async throws {
+    @Test func `a standalone server answers every query`() async throws {
         defer { try? FileManager.default.removeItem(at: self.directory) }
         let server = try ZooKeeperServer.ensemble(of: 1, in: self.directory)[0]
         try server.start()
@@ -160,7 +160,7 @@ struct ZooKeeperServerTests {
         throw ZooKeeperServer.SetupFailure(message: "no quorum after a minute")
     }
 
-    @Test func `a member alone of three runs and does not serve, and has its data`() async throws {
+    @Test func `one member of three runs without serving, and keeps its data`() async throws {
         defer { try? FileManager.default.removeItem(at: self.directory) }
         let servers = try ZooKeeperServer.ensemble(of: 3, in: self.directory)
         defer { for server in servers { server.kill9() } }
@@ -226,7 +226,7 @@ struct ZooKeeperServerTests {
 
     // The verdict on a damaged disk matches the real server's behaviour. The test damages the same log in three ways,
     // runs the parser and then starts the server.
-    @Test func `the disk is judged as a starting server does`() async throws {
+    @Test func `the disk verdict agrees with a starting server`() async throws {
         defer { try? FileManager.default.removeItem(at: self.directory) }
         let server = try ZooKeeperServer.ensemble(of: 1, in: self.directory)[0]
         try server.start()

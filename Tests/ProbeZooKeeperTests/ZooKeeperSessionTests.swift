@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test func `what a server may say instead of a session is told apart`() async throws {
+    @Test func `the reasons for not getting a session are distinguished`() async throws {
         #expect(try await self.reasonForNoSession([]) == .turnedAway)
         #expect(try await self.reasonForNoSession([.write([0, 0])]) == .turnedAway)
         #expect(try await self.reasonForNoSession([.write(Self.reply(0, code: -119))]) == .readOnlyServer)
@@ -90,7 +90,7 @@ import Testing
         )
     }
 
-    @Test func `a refused connection is told apart`() async throws {
+    @Test func `a refused connection is reported as such`() async throws {
         let port = try ZooKeeperServer.freePorts(1)[0]
         do {
             _ = try await ZooKeeperSession.open(
@@ -149,7 +149,7 @@ import Testing
         )
     }
 
-    @Test func `a body shorter than promised is refused`() async throws {
+    @Test func `a body shorter than its declared length is refused`() async throws {
         let body = Self.reply(1) { writer in
             writer.write(Int32(1_000_000))
             writer.write(Int32(1))

@@ -15,7 +15,7 @@ import Testing
         }
     }
 
-    @Test func `timers come out in order, whichever were taken out before`() {
+    @Test func `timers expire in order after arbitrary removals`() {
         var heap = DeadlineHeap<Timer>()
         var random = SystemRandomNumberGenerator()
         for _ in 0..<50 {
@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    @Test func `a queue keeps its order while being drained and thinned out`() {
+    @Test func `a queue keeps its order while elements are popped and removed`() {
         var queue = FIFOQueue<Int>()
         for number in 0..<500 { queue.append(number) }
         for number in 0..<300 { #expect(queue.popFirst() == number) }
@@ -48,7 +48,7 @@ import Testing
         #expect(queue.isEmpty)
     }
 
-    @Test func `a used place in the socket table does not answer to its old token`() {
+    @Test func `a reused slot in the socket table rejects its old token`() {
         var table = SocketTable()
         let first = table.insert(descriptor: 5)
         table.remove(first)

@@ -6,7 +6,7 @@ import Testing
 @testable import Probes
 
 @Suite struct HTTPResponseTests {
-    @Test func `status, headers and body are told apart`() throws {
+    @Test func `status, headers and body are parsed`() throws {
         let response = try HTTPResponse(
             parsing: "HTTP/1.1 200 OK\r\nContent-Type:  application/json \r\nX-Empty:\r\n\r\n{\"a\":1}\r\n".bytes
         )
@@ -18,14 +18,14 @@ import Testing
         #expect(response.body == "{\"a\":1}\r\n".bytes)
     }
 
-    @Test func `a status without a reason and lines without a carriage return are borne`() throws {
+    @Test func `a missing reason phrase and bare line feeds are tolerated`() throws {
         let response = try HTTPResponse(parsing: "HTTP/1.0 503\nA: b\n\nno".bytes)
         #expect(response.status == 503)
         #expect(response.reason == "")
         #expect(response.body == "no".bytes)
     }
 
-    @Test func `an announced length ends the body`() throws {
+    @Test func `Content-Length ends the body`() throws {
         let response = try HTTPResponse(parsing: "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabcdef".bytes)
         #expect(response.body == "abc".bytes)
     }
@@ -53,7 +53,7 @@ import Testing
         ("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nabc\r\n0\r\n\r\n", .badChunk),
         ("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n-2\r\nabc\r\n0\r\n\r\n", .badChunk),
     ])
-    func `what is not a whole response is refused`(text: String, reason: HTTPResponse.Malformed) {
+    func `an incomplete response is refused`(text: String, reason: HTTPResponse.Malformed) {
         #expect(throws: reason) { try HTTPResponse(parsing: text.bytes) }
     }
 }
@@ -75,7 +75,7 @@ import Testing
         return String(decoding: request, as: UTF8.self)
     }
 
-    @Test func `a GET asks for the path and reads the answer`() async throws {
+    @Test func `a GET requests the path and reads the response`() async throws {
         let server = try LoopbackServer { connection in
             let request = Self.readRequest(from: connection)
             writeBytes("HTTP/1.0 404 Not Found\r\n\r\n\(request)".bytes, to: connection)
@@ -141,7 +141,7 @@ import Testing
         #expect(await probe.get(using: self.prober) == .failed(.refused))
     }
 
-    @Test func `a server that is not HTTP is said to be malformed, and so is one that says nothing`() async throws {
+    @Test func `a non-HTTP or empty response is malformed`() async throws {
         let zero = Duration.zero
         #expect(
             HTTPProbe.answer(from: SocketReply(outcome: .completed, bytes: "imok".bytes, totalDuration: zero))

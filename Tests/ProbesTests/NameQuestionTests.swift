@@ -24,13 +24,13 @@ import Testing
         name + [0, type, 0, 1, 0, 0, 0, 60, 0, UInt8(data.count)] + data
     }
 
-    @Test func `a question has the bytes that the standard wants`() throws {
+    @Test func `a query matches the wire format`() throws {
         #expect(
             try Self.question().bytes == [0x12, 0x34, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0] + Self.name + [0, 1, 0, 1]
         )
     }
 
-    @Test func `addresses are read behind names that point back`() throws {
+    @Test func `addresses are read after compressed names`() throws {
         let bytes = Self.answer([
             Self.record([0xC0, 0x0C], type: 5, [1, 0x64, 0xC0, 0x0F]),
             Self.record([1, 0x64, 0xC0, 0x0F], [192, 0, 2, 1]),
@@ -58,7 +58,7 @@ import Testing
         #expect(try gap(recursive, answers: [cname]) == nil)
     }
 
-    @Test func `the name may come back in another case, and a code without records is told`() throws {
+    @Test func `names match case-insensitively, and an error code without records is returned`() throws {
         var bytes = Self.answer([Self.record([0xC0, 0x0C], [1, 2, 3, 4])])
         bytes[13] = 0x41
         #expect(try Self.question().answer(in: bytes).addresses == ["1.2.3.4"])
@@ -81,12 +81,12 @@ import Testing
             answer([record(name, [1, 2, 3, 4])], flags: 0x8380),
         ] as [[UInt8]]
     )
-    func `what is no answer is refused`(bytes: [UInt8]) {
+    func `a malformed response is refused`(bytes: [UInt8]) {
         #expect(throws: DNSQuery.Malformed.self) { try Self.question().answer(in: bytes) }
     }
 
     // No input makes the parser crash or loop.
-    @Test func `any bytes are borne`() throws {
+    @Test func `random bytes never crash the parser`() throws {
         var generator = SeededGenerator(seed: 7)
         let whole = Self.answer([
             Self.record([0xC0, 0x0C], type: 5, [1, 0x64, 0xC0, 0x0F]),

@@ -47,7 +47,7 @@ import Testing
         #expect(connectDuration > .zero && connectDuration <= reply.totalDuration)
     }
 
-    @Test func `an empty answer is completed with nothing, which is not a refusal`() async throws {
+    @Test func `an empty reply is completed, not refused`() async throws {
         let server = try LoopbackServer { readBytes(4, from: $0) }
         defer { server.stop() }
         let reply = await self.ask(server.port)
@@ -94,7 +94,7 @@ import Testing
         await server.waitUntilIdle()
     }
 
-    @Test func `an answer over the limit is cut at the limit and said to be too long`() async throws {
+    @Test func `a reply over the limit is truncated and reported as too long`() async throws {
         let server = try LoopbackServer(handling: .threadEach) { connection in
             readBytes(4, from: connection)
             writeBytes([UInt8](repeating: 7, count: 3_000_000), to: connection)
@@ -117,7 +117,7 @@ import Testing
         #expect(await self.ask(server.port).outcome == .reset)
     }
 
-    @Test func `a large question is sent whole through a small window`() async throws {
+    @Test func `a large request is sent completely through a small window`() async throws {
         let size = 4_000_000
         let server = try LoopbackServer { connection in
             let got = readBytes(size, from: connection)
@@ -141,7 +141,7 @@ import Testing
         #expect(await self.ask(server.port, readLimit: 5, until: .bytes(6)).outcome == .tooLong)
     }
 
-    @Test func `an end before the given number of bytes is told apart`() async throws {
+    @Test func `an early end of stream is reported`() async throws {
         let server = try LoopbackServer { connection in
             writeBytes("123".bytes, to: connection)
             readBytes(4, from: connection)
@@ -170,7 +170,7 @@ import Testing
         #expect(reply.bytes == "six".bytes)
     }
 
-    @Test func `a name with two addresses is answered by the one that listens`() async throws {
+    @Test func `a name with two addresses connects to the one that listens`() async throws {
         let server = try LoopbackServer { writeBytes("four".bytes, to: $0) }
         defer { server.stop() }
         let reply = await self.ask(server.port, send: "", address: "localhost")
@@ -178,7 +178,7 @@ import Testing
         #expect(reply.bytes == "four".bytes)
     }
 
-    @Test func `a name that does not exist is never called down`() async {
+    @Test func `an unresolvable name is never reported as down`() async {
         // If no name service responds, the result cannot be "not found".
         switch await self.ask(80, timeout: .seconds(30), address: "no-such-host.invalid").outcome {
         case .nameNotFound, .unreachable, .timedOut(.lookup): break
@@ -186,7 +186,7 @@ import Testing
         }
     }
 
-    @Test func `a question that cannot be meant is not tried`() async {
+    @Test func `an invalid request is not attempted`() async {
         for (address, port) in [("", 1), ("local\u{0}host", 1), ("127.0.0.1", 0)] as [(String, UInt16)] {
             guard case .notTried = await self.ask(port, address: address).outcome else {
                 Issue.record("\(address.debugDescription) port \(port) was tried")
@@ -195,7 +195,7 @@ import Testing
         }
     }
 
-    @Test func `a thousand targets are asked at the same time`() async throws {
+    @Test func `a thousand targets are probed concurrently`() async throws {
         // Probes run concurrently, and no reply is lost or mixed up. The server waits until all thousand clients are
         // connected, and then sends each its own number.
         raiseOpenFileLimit()
@@ -234,7 +234,7 @@ import Testing
         await prober.shutdown()
     }
 
-    @Test func `more calls than sockets wait their turn, and no socket is lost`() async throws {
+    @Test func `calls beyond the socket limit are queued, and no socket leaks`() async throws {
         let peak = Mutex((now: 0, highest: 0))
         let server = try LoopbackServer(handling: .threadEach) { connection in
             peak.withLock {
@@ -266,7 +266,7 @@ import Testing
         await server.waitUntilIdle()
     }
 
-    @Test func `time spent in line is not blamed on the target`() async throws {
+    @Test func `time spent in the queue does not count as a timeout of the target`() async throws {
         let server = try LoopbackServer(handling: .threadEach) { readToEnd(of: $0) }
         defer { server.stop() }
         let prober = try SocketProber(limits: .init(sockets: 1))
@@ -281,7 +281,7 @@ import Testing
         await prober.shutdown()
     }
 
-    @Test func `calls beyond the limit are turned away at once`() async throws {
+    @Test func `calls beyond the limit are rejected at once`() async throws {
         let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
         let server = try LoopbackServer(handling: .threadEach) { connection in
             arrived.yield()
@@ -316,7 +316,7 @@ import Testing
         await server.waitUntilIdle()
     }
 
-    @Test func `a task cancelled beforehand asks nothing`() async throws {
+    @Test func `an already cancelled task sends nothing`() async throws {
         let server = try LoopbackServer(backlog: 0)
         defer { server.stop() }
         let task = Task {
@@ -326,7 +326,7 @@ import Testing
         #expect(await task.value.outcome == .cancelled)
     }
 
-    @Test func `shutting down answers everybody and takes nothing more`() async throws {
+    @Test func `shutdown completes pending calls and refuses new ones`() async throws {
         let (arrivals, arrived) = AsyncStream.makeStream(of: Void.self)
         let server = try LoopbackServer(handling: .threadEach) { connection in
             arrived.yield()
@@ -342,7 +342,7 @@ import Testing
         await server.waitUntilIdle()
     }
 
-    @Test func `a socket that met itself is not taken for a server`() throws {
+    @Test func `a self-connected socket is not mistaken for a server`() throws {
         let port = try LoopbackServer.closedPort()
         let address = try #require(SocketAddress(numeric: "127.0.0.1", port: port))
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
@@ -361,7 +361,7 @@ import Testing
         self.prober = try SocketProber()
     }
 
-    @Test func `requests and replies take turns on one connection`() async throws {
+    @Test func `requests and replies alternate on one connection`() async throws {
         let server = try LoopbackServer(handling: .threadEach) { connection in
             while true {
                 let request = readBytes(3, from: connection)
@@ -389,7 +389,7 @@ import Testing
         }
     }
 
-    @Test func `after a time-out the connection is closed for good`() async throws {
+    @Test func `a timeout closes the connection permanently`() async throws {
         let server = try LoopbackServer(handling: .threadEach) { readToEnd(of: $0) }
         defer { server.stop() }
         var connection = try await self.prober.connect(to: "127.0.0.1", port: server.port, timeout: .seconds(20))
@@ -411,7 +411,7 @@ import Testing
         }
     }
 
-    @Test func `letting go of a connection closes it`() async throws {
+    @Test func `releasing a connection closes it`() async throws {
         let server = try LoopbackServer(handling: .threadEach) { readToEnd(of: $0) }
         defer { server.stop() }
         for _ in 0..<20 {
@@ -422,7 +422,7 @@ import Testing
 
     // MARK: Tasks on the prober's thread
 
-    @Test func `a task that prefers the prober's thread asks and goes on there`() async throws {
+    @Test func `a task that prefers the prober's executor stays on its thread`() async throws {
         let server = try LoopbackServer { readBytes(4, from: $0) }
         defer { server.stop() }
         let prober = self.prober
@@ -447,7 +447,7 @@ import Testing
         #expect(Set(threads.flatMap { [$0.0, $0.1] }).count == 1)
     }
 
-    @Test func `tasks on the prober's thread come to their end after it is shut down`() async throws {
+    @Test func `tasks on the prober's executor finish after shutdown`() async throws {
         let prober = try SocketProber()
         let port = try LoopbackServer.closedPort()
         let tasks = (0..<20).map { _ in

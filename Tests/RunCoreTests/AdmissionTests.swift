@@ -24,7 +24,7 @@ import Testing
         )
     }
 
-    @Test func `the targets of one batch are admitted one after the other, each on its own look`() throws {
+    @Test func `the targets of a batch are admitted one at a time, each on fresh facts`() throws {
         var run = try self.batch(3)
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk1"])
@@ -38,7 +38,7 @@ import Testing
         #expect(run.acts.count == 2)
     }
 
-    @Test func `the next target waits for the proof of the one before`() throws {
+    @Test func `the next target waits until the previous one is verified`() throws {
         var run = try self.batch(2, "    verify: { tcp: { port: client }, expect: result.open, every: 10s }")
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
@@ -48,7 +48,7 @@ import Testing
         #expect(try run.probed(serving("zk1")) == ["observe zk1 zk2 zk3"])
     }
 
-    @Test func `while a command is in doubt no other passes, until a person has settled it`() throws {
+    @Test func `a command in doubt blocks the others until an operator settles it`() throws {
         var run = try self.batch(2)
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
@@ -57,7 +57,7 @@ import Testing
         #expect(try run.settle("act", happened: true) == ["observe zk1 zk2 zk3"])
     }
 
-    @Test func `a failure that halts keeps those that wait for their turn from being touched`() throws {
+    @Test func `a halting failure keeps queued targets from starting`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -82,7 +82,7 @@ import Testing
         )
     }
 
-    @Test func `a target that rests before its retry lets another go first, and looks again`() throws {
+    @Test func `a target in retry backoff lets another go first, and is probed again`() throws {
         var run = try self.batch(2, "    retry: { attempts: 2, initial: 5s }")
         try run.start()
         try run.observed(serving("zk1", "zk2", "zk3"))
@@ -94,7 +94,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk1 #2"])
     }
 
-    @Test func `what changes nothing, and what has no condition, goes at once`() throws {
+    @Test func `read-only and unconditional commands are admitted at once`() throws {
         var run = try self.batch(3, effect: "reads")
         try run.start()
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk1"])
@@ -114,7 +114,7 @@ import Testing
         )
     }
 
-    @Test func `iterations side by side are admitted one after the other`() throws {
+    @Test func `concurrent iterations are admitted one at a time`() throws {
         var run = try self.loop(
             "      - id: act\n        run: { targets: \"[node]\", command: [x], effect: restarts }\n        \(Self.quorum)"
         )
@@ -130,7 +130,7 @@ import Testing
         #expect(try run.carryOut() == ["finish succeeded"])
     }
 
-    @Test func `who waits before the one that ends hears of it`() throws {
+    @Test func `an earlier waiting iteration is woken when a later one ends`() throws {
         var run = try self.loop(
             """
                   - id: rest
@@ -149,7 +149,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["act x on zk1"])
     }
 
-    @Test func `a guard whose answer was under way while a command was sent is looked at again`() throws {
+    @Test func `a guard is reevaluated if a command was sent during its probe`() throws {
         var run = try self.loop(
             """
                   - id: rest
@@ -170,7 +170,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `facts are as old as the question, not as the answer`() throws {
+    @Test func `the age of facts counts from the request, not the response`() throws {
         var run = try Transcript(
             runbook(
                 """

@@ -26,7 +26,7 @@ import Testing
         )
     }
 
-    @Test func `a gate shows what is asked, of whom and until when`() throws {
+    @Test func `a gate shows its message, approvers and deadline`() throws {
         var run = try Transcript(Self.text(message: "Touch ${{ size(ensemble) }} members of ${{ cluster.name }}?"))
         #expect(try run.start() == ["ask ask 2: Touch 3 members of lab?"])
         let gate = try #require(run.machine.openGates.first?.gate)
@@ -37,7 +37,7 @@ import Testing
         #expect(run.machine.wakeAt == gate.deadline)
     }
 
-    @Test func `the second of two people opens it`() throws {
+    @Test func `the second of two approvals opens the gate`() throws {
         var run = try Transcript(Self.text())
         try run.start()
         #expect(try run.vote("lin") == [])
@@ -45,14 +45,14 @@ import Testing
         #expect(run.left.first == "ask succeeded: granted by lin and max")
     }
 
-    @Test func `one denial closes it`() throws {
+    @Test func `one denial closes the gate`() throws {
         var run = try Transcript(Self.text())
         try run.start()
         try run.vote("lin")
         #expect(try run.vote("bo", .denied) == ["close ask", "finish escalated: denied by bo"])
     }
 
-    @Test func `silence means what the runbook says`() throws {
+    @Test func `an approval timeout follows on_timeout`() throws {
         var run = try Transcript(Self.text())
         try run.start()
         try run.vote("lin")
@@ -62,7 +62,7 @@ import Testing
         #expect(try run.wake() == ["close ask", "finish failed: 0 of 1 approvals when the time was up"])
     }
 
-    @Test func `a vote at the deadline comes too late, even before the timer`() throws {
+    @Test func `a vote at the deadline is too late, even before the timer fires`() throws {
         var run = try Transcript(Self.text("from: [role:sre], on_timeout: refused"))
         try run.start()
         run.now = try #require(run.machine.wakeAt)
@@ -84,7 +84,7 @@ import Testing
         return refusal
     }
 
-    @Test func `nobody votes twice, for themselves, without being asked, or for something else`() throws {
+    @Test func `duplicate, self-approving, ineligible and mismatched votes are refused`() throws {
         #expect(
             try self.refusal {
                 try $0.vote("lin")
@@ -100,7 +100,7 @@ import Testing
         #expect(try self.refusal({ try $0.vote(Transcript.requester) }, requesterMayApprove: true) == nil)
     }
 
-    @Test func `a vote when no gate is open is told and changes nothing`() throws {
+    @Test func `a vote without an open gate is reported and ignored`() throws {
         var run = try Transcript(runbook("  - id: rest\n    pause: 1h"))
         try run.start()
         let before = run.machine
@@ -124,7 +124,7 @@ import Testing
         #expect(try digest(Self.text()) == digests[0])
     }
 
-    @Test func `the second visit of a gate is another question`() throws {
+    @Test func `the second visit of a gate needs new votes`() throws {
         var run = try Transcript(
             runbook(
                 """

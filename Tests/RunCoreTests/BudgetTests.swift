@@ -11,7 +11,7 @@ import Testing
     private static let head = "parameters: { limit: { type: duration }, rest: { type: duration } }"
     private static let parameters: [String: Fact] = ["limit": .span(.seconds(90)), "rest": .span(.seconds(7))]
 
-    @Test func `a timeout is what its expression says when the step begins`() throws {
+    @Test func `a timeout expression is evaluated when the step starts`() throws {
         let text = runbook(
             """
               - id: act
@@ -36,7 +36,7 @@ import Testing
         #expect(run.finish?.reason.hasPrefix("not within 1m30s") == true)
     }
 
-    @Test func `a timeout that is no duration above zero refuses the step`() throws {
+    @Test func `a timeout that is not a positive duration refuses the step`() throws {
         let text = runbook(
             "  - id: act\n    run: { targets: brokers, service: kafka, do: stop }\n    timeout: parameters.limit",
             head: Self.head
@@ -45,7 +45,7 @@ import Testing
         #expect(try run.start() == ["finish failed: 'parameters.limit' is unknown or not greater than zero"])
     }
 
-    @Test func `a loop's pause is what its expression says`() throws {
+    @Test func `a loop's pause comes from its expression`() throws {
         let text = runbook(
             """
               - id: each
@@ -62,7 +62,7 @@ import Testing
         #expect(run.machine.wakeAt == run.now + .seconds(7))
     }
 
-    @Test func `no attempt begins after the time that retries may take`() throws {
+    @Test func `no attempt starts after the retry budget is spent`() throws {
         let text = runbook(
             """
               - id: act

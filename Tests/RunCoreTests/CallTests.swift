@@ -70,7 +70,7 @@ import Testing
         #expect(steps.first { $0.state.step == "stop" }?.commands.isEmpty == false)
     }
 
-    @Test func `a called runbook sees the reasons of its own steps alone, and its caller keeps its own`() throws {
+    @Test func `a called runbook and its caller each see only their own failure reasons`() throws {
         let callee = """
             runbook: restart
             steps:
@@ -92,7 +92,7 @@ import Testing
         #expect(try run.told() == ["tell outer: bad: the engine's machine: exit status 1"])
     }
 
-    @Test func `a called runbook is walked with its own names, and its steps have the call's name before theirs`()
+    @Test func `a called runbook has its own scope, and its steps are prefixed with the call's id`()
         throws
     {
         var run = try Self.run("runbook: restart, with: { rest: 7s }")
@@ -112,7 +112,7 @@ import Testing
         )
     }
 
-    @Test func `parameters are worked out by the caller`() throws {
+    @Test func `parameters are evaluated in the caller's scope`() throws {
         var run = try Self.run(
             "runbook: restart, with: { how: \"parameters.way\" }",
             head: "parameters: { way: { type: string } }"
@@ -124,7 +124,7 @@ import Testing
         )
     }
 
-    @Test func `a value that is none of an enum's is refused before anything happens`() throws {
+    @Test func `an invalid enum value is refused before anything runs`() throws {
         var run = try Self.run(
             "runbook: restart, with: { how: \"parameters.way\" }",
             head: "parameters: { way: { type: string } }"
@@ -135,7 +135,7 @@ import Testing
         )
     }
 
-    @Test func `its failure is walked to the end in there, then taken by the caller's route`() throws {
+    @Test func `a called runbook handles its failure first, and then the caller's route applies`() throws {
         var run = try Self.run(keys: "    if_failed: say")
         try run.start()
         try run.carryOut(.exited(status: 1), on: "b1")
@@ -150,7 +150,7 @@ import Testing
             ("failed", "failed false", .failed), ("escalated", "escalated false", .failed),
         ]
     )
-    func `a finish ends the called runbook alone, and its outcome is the step's`(
+    func `a finish ends only the called runbook, and sets the step's outcome`(
         word: String,
         message: String,
         outcome: Outcome
@@ -161,7 +161,7 @@ import Testing
         #expect(run.left.last?.hasPrefix("heal \(outcome.rawValue)") == true, "\(run.left)")
     }
 
-    @Test func `cancel stops what it does, and its finally is walked`() throws {
+    @Test func `a cancel stops the called runbook and runs its finally`() throws {
         var run = try Self.run()
         try run.start()
         let acts = try [run.begin(on: "b1"), run.begin(on: "b2")]
@@ -171,7 +171,7 @@ import Testing
         #expect(try run.told() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
-    @Test func `its own deadline ends its steps and not the caller's`() throws {
+    @Test func `a called runbook's deadline ends only its own steps`() throws {
         var run = try Self.run(
             keys: "    if_failed: say",
             callee: Self.restart.replacing("parameters:", with: "deadline: 10s\nparameters:", maxReplacements: 1)
@@ -186,14 +186,14 @@ import Testing
         #expect(try run.told() == ["tell outer: failed false"])
     }
 
-    @Test func `another engine takes it up where it was`() throws {
+    @Test func `another engine resumes a called runbook`() throws {
         var run = try Self.run()
         try run.start()
         try run.begin(on: "b1")
         #expect(try run.restart() == ["inquire stop kafka on b1", "act stop kafka on b2"])
     }
 
-    @Test func `what it locks, the whole run locks`() throws {
+    @Test func `the locks of a called runbook apply to the whole run`() throws {
         let run = try Self.run(
             callee: Self.restart.replacing("parameters:", with: "locks: [cluster]\nparameters:", maxReplacements: 1)
         )

@@ -22,19 +22,19 @@ import Testing
             "- id: a\n    for_each: { as: n, in: ensemble, serial: 2 }\n    steps: [{ id: s, pause: 1m }]",
         ]
     )
-    func `what only waits ends at once`(steps: String) throws {
+    func `a cancel ends a waiting step at once`(steps: String) throws {
         var run = try Transcript(runbook("  " + steps))
         try run.start()
         #expect(try run.cancel() == [Self.cancelled])
     }
 
-    @Test func `an approval is closed`() throws {
+    @Test func `a cancel closes an open approval`() throws {
         var run = try Transcript(ApprovalTests.text())
         try run.start()
         #expect(try run.cancel() == ["close ask", Self.cancelled])
     }
 
-    @Test func `the pause between two batches ends, and no further target is touched`() throws {
+    @Test func `a cancel ends the pause between batches, and no further target starts`() throws {
         var run = try Transcript(runbook("  - id: a\n    \(Self.act)"))
         try run.start()
         #expect(try run.carryOut() == [])
@@ -43,14 +43,14 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `a retry is not waited for`() throws {
+    @Test func `a cancel skips a pending retry`() throws {
         var run = try Transcript(runbook("  - id: a\n    \(Self.act)\n    retry: { attempts: 3, initial: 1m }"))
         try run.start()
         try run.carryOut(.exited(status: 1))
         #expect(try run.cancel() == [Self.cancelled])
     }
 
-    @Test func `a proof is given up, under way or between two looks`() throws {
+    @Test func `a cancel abandons a verification, during or between probes`() throws {
         for answers in 0...1 {
             var run = try Transcript(
                 runbook(
@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test func `who waits for a turn is not sent, and who is under way is stopped`() throws {
+    @Test func `a cancel drops queued commands and stops running ones`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -84,7 +84,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `a command that may outlive its stop is told, safe to repeat or not`() throws {
+    @Test func `a command that may outlive its stop is reported, even if it is repeatable`() throws {
         for policy in ["guarded", "safe"] {
             var run = try Transcript(
                 runbook(

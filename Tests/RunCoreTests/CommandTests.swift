@@ -30,17 +30,17 @@ import Testing
         #expect(Set(run.acts.map(\.effect)).count == 3)
     }
 
-    @Test func `no target at all is refused`() throws {
+    @Test func `an empty target list is refused`() throws {
         var run = try self.run(self.start(on: "none"))
         #expect(try run.start() == ["finish failed: the list of targets 'none' is empty"])
     }
 
-    @Test func `another number of targets than expected is refused`() throws {
+    @Test func `an unexpected number of targets is refused`() throws {
         var run = try self.run("run: { targets: ensemble, expect_targets: 1..2, service: zookeeper, do: start }")
         #expect(try run.start() == ["finish failed: the targets 'ensemble' are 3, expected were 1 to 2"])
     }
 
-    @Test func `targets that cannot be told are refused`() throws {
+    @Test func `unknown targets are refused`() throws {
         var run = try self.run(self.start(on: "\"ensemble.filter(n, n.serving)\""))
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         let lines = try run.observed(serving("zk1", "zk2"))
@@ -59,7 +59,7 @@ import Testing
         #expect(try run.start() == ["finish failed: b1: the inventory has no command to restart 'kafka' on b1"])
     }
 
-    @Test func `words arrive as they are, and a word that cannot be told is not guessed`() throws {
+    @Test func `arguments are passed unchanged, and an unknown argument fails the step`() throws {
         var run = try self.run(
             "run: { targets: brokers, command: [echo, \"a b; ${{ target.name }}\", \"\"], effect: reads }"
         )
@@ -81,7 +81,7 @@ import Testing
 
     static let quorum = "require: size(ensemble.filter(n, n.serving)) >= 2"
 
-    @Test func `a condition is looked at on fresh facts before each target`() throws {
+    @Test func `a condition is evaluated on fresh facts before each target`() throws {
         var run = try self.run(self.start(Self.quorum, on: "brokers").replacing("zookeeper", with: "kafka"))
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act start kafka on b1"])
@@ -93,7 +93,7 @@ import Testing
         #expect(run.left == ["act refused: \(reason)"])
     }
 
-    @Test func `facts that are fresh are not asked for again`() throws {
+    @Test func `fresh facts are not probed again`() throws {
         var run = try self.run("run: { targets: brokers, service: kafka, do: status }\n    \(Self.quorum)")
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
@@ -101,7 +101,7 @@ import Testing
         #expect(try run.carryOut() == ["act status kafka on b2"])
     }
 
-    @Test func `what was seen before our own act is looked at again, however fresh it is`() throws {
+    @Test func `facts from before the run's own action are probed again, however fresh`() throws {
         var run = try self.run(self.start(Self.quorum, on: "brokers").replacing("zookeeper", with: "kafka"))
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
@@ -110,7 +110,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act start kafka on b2"])
     }
 
-    @Test func `a condition that cannot be told refuses`() throws {
+    @Test func `an unknown condition refuses the command`() throws {
         var run = try self.run(self.start(Self.quorum))
         try run.start()
         let lines = try run.observed(serving("zk1", down: ["zk2"]))
@@ -118,7 +118,7 @@ import Testing
         #expect(run.acts == [])
     }
 
-    @Test func `a condition is looked at again before each attempt`() throws {
+    @Test func `a condition is reevaluated before each attempt`() throws {
         var run = try self.run(self.start(Self.quorum + "\n    retry: { attempts: 2, initial: 20s }"))
         try run.start()
         try run.observed(serving("zk1", "zk2", down: ["zk3"]))
@@ -130,7 +130,7 @@ import Testing
 
     // MARK: Retries
 
-    @Test func `a command that failed is sent again after growing waits, each time as a new effect`() throws {
+    @Test func `a failed command is retried with backoff, each time as a new effect`() throws {
         var run = try self.run(
             self.start("retry: { attempts: 4, backoff: exponential, initial: 2s, max: 5s }")
         )
@@ -166,7 +166,7 @@ import Testing
             (.stopped, "act failed: zk1: stopped"), (.signalled(name: "TERM"), "act failed: zk1: ended by signal TERM"),
         ]
     )
-    func `a command that did not end well says how it ended`(ending: CommandReport.Ending, left: String) throws {
+    func `a failed command reports how it ended`(ending: CommandReport.Ending, left: String) throws {
         var run = try self.run(self.start())
         try run.start()
         try run.carryOut(ending)
@@ -186,7 +186,7 @@ import Testing
 
     // MARK: Verification
 
-    @Test func `what was done is proved before it has succeeded`() throws {
+    @Test func `a command succeeds only after its verification`() throws {
         var run = try self.run(self.start(Self.verify))
         try run.start()
         #expect(try run.carryOut() == ["probe tcp client on zk1"])
@@ -196,7 +196,7 @@ import Testing
         #expect(try run.probed(serving("zk1")) == ["finish succeeded"])
     }
 
-    @Test func `what cannot be proved in time is timed out, and retried`() throws {
+    @Test func `a verification that times out is retried`() throws {
         var run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 2, initial: 1s }"))
         try run.start()
         try run.carryOut()
@@ -208,7 +208,7 @@ import Testing
 
     // Adding to something is not idempotent, but starting a service is.
     @Test(arguments: [("", 1), (", repeat: safe", 2)])
-    func `what was done and did not show is sent again only if that is safe`(policy: String, sendings: Int) throws {
+    func `a command that fails verification is resent only if that is safe`(policy: String, sendings: Int) throws {
         let command = "run: { targets: \"[ensemble[0]]\", command: [add, \"10\"], effect: changes\(policy) }"
         var run = try self.run(
             "\(command)\n    timeout: 1m\n    \(Self.verify)\n    retry: { attempts: 2, initial: 1s }"
@@ -220,7 +220,7 @@ import Testing
         #expect(run.left.isEmpty == (sendings == 2), "\(run.left)")
     }
 
-    @Test func `a command in doubt is looked for, and found`() throws {
+    @Test func `verification can confirm a command in doubt`() throws {
         var run = try self.run(self.start(Self.verify))
         try run.start()
         #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == ["probe tcp client on zk1"])
@@ -238,7 +238,7 @@ import Testing
     }
 
     @Test
-    func `a command in doubt that cannot run any more and was seen not to have happened has failed, and is retried`()
+    func `a command in doubt that has ended without effect fails and is retried`()
         throws
     {
         var run = try self.run(self.start(Self.verify))
@@ -255,7 +255,7 @@ import Testing
 
     // A second attempt could overlap with the first.
     @Test(arguments: ["", "\n    repeat: safe"])
-    func `a command that may still run is not taken for undone, however often its absence is seen`(
+    func `a command that may still run stays in doubt however often verification fails`(
         policy: String
     ) throws {
         let text =
@@ -275,7 +275,7 @@ import Testing
         #expect(try run.wake() == ["act x on zk1 #2"])
     }
 
-    @Test func `a command in doubt that nothing shows is for a person`() throws {
+    @Test func `a command in doubt without verification waits for an operator`() throws {
         var run = try self.run(self.start(Self.verify + "\n    retry: { attempts: 3 }"))
         try run.start()
         try run.carryOut(.inDoubt(reason: "the link broke"))
@@ -285,7 +285,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `a person settles a doubt, and only what is in doubt`() throws {
+    @Test func `an operator can settle only a command that is in doubt`() throws {
         var run = try self.run(self.start())
         try run.start()
         try run.carryOut(.inDoubt(reason: "the link broke"))
@@ -296,7 +296,7 @@ import Testing
         #expect(try run.settle("act", happened: true) == ["finish succeeded"])
     }
 
-    @Test func `what a person says did not happen has failed, and may be retried`() throws {
+    @Test func `a command settled as not happened fails and may be retried`() throws {
         var run = try self.run(self.start("retry: { attempts: 2, initial: 1s }"))
         try run.start()
         try run.carryOut(.inDoubt(reason: "the link broke"))
@@ -310,7 +310,7 @@ import Testing
         )
     }
 
-    @Test func `a doubt with a route goes there instead of to a person`() throws {
+    @Test func `a command in doubt follows its route instead of waiting for an operator`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: act\n    \(self.start("if_in_doubt: hand_over"))\n"
@@ -324,7 +324,7 @@ import Testing
     @Test(arguments: [
         ("safe", false, 2), ("safe", true, 1), ("guarded", false, 1), ("guarded", true, 1), ("never", false, 1),
     ])
-    func `a command in doubt is sent again only if that is safe and it cannot run any more`(
+    func `a command in doubt is resent only if that is safe and it can no longer be running`(
         policy: String,
         mayStillRun: Bool,
         sent: Int
@@ -348,7 +348,7 @@ import Testing
         try self.run("run: { targets: ensemble, service: zookeeper, do: start, batch: { \(batch) } }")
     }
 
-    @Test func `a batch is so many targets at once`() throws {
+    @Test func `the batch size limits concurrent targets`() throws {
         var run = try self.batch("size: 2")
         #expect(try run.start() == ["act start zookeeper on zk1", "act start zookeeper on zk2"])
         #expect(try run.carryOut(on: "zk2") == [])
@@ -357,12 +357,12 @@ import Testing
     }
 
     @Test(arguments: [("size: 1%", 1), ("size: 67%", 2), ("size: 100%", 3), ("size: 50", 3)])
-    func `a batch may be a share, of which one is the least`(size: String, width: Int) throws {
+    func `a batch size may be a percentage, with a minimum of one`(size: String, width: Int) throws {
         var run = try self.batch(size)
         #expect(try run.start().count == width)
     }
 
-    @Test func `the first batches may be smaller, as the ramp says`() throws {
+    @Test func `a ramp makes the first batches smaller`() throws {
         var run = try self.batch("size: 100%, ramp: [1, 50%]")
         #expect(try run.start() == ["act start zookeeper on zk1"])
         #expect(try run.carryOut() == ["act start zookeeper on zk2"])
@@ -372,7 +372,7 @@ import Testing
         #expect(try run.carryOut() == ["act start zookeeper on zk2", "act start zookeeper on zk3"])
     }
 
-    @Test func `targets go in the order that was asked for, the leader last`() throws {
+    @Test func `targets run in the requested order, the leader last`() throws {
         var run = try self.batch("order: \"target.mode == 'leader'\"")
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         let facts = serving("zk1", "zk2", "zk3").mapValues { $0.merging(["mode": .string("follower")]) { $1 } }
@@ -382,7 +382,7 @@ import Testing
         #expect(try run.carryOut() == ["act start zookeeper on zk1"])
     }
 
-    @Test func `an order that cannot be told touches nobody`() throws {
+    @Test func `an unknown order sends no command`() throws {
         var run = try self.batch("order: \"target.mode == 'leader'\"")
         try run.start()
         let lines = try run.observed(["zk1": ["mode": .string("leader")]])
@@ -390,7 +390,7 @@ import Testing
         #expect(run.acts == [])
     }
 
-    @Test func `a list that names nodes which are not there is refused with their names`() throws {
+    @Test func `a list with nodes missing from the inventory is refused with their names`() throws {
         var run = try Transcript(
             runbook("  - id: act\n    run: { targets: some, service: zookeeper, do: start }").replacing(
                 "targets:\n",
@@ -442,14 +442,14 @@ import Testing
         #expect(try run.carryOut() == ["finish succeeded"])
     }
 
-    @Test func `the targets of a batch under way are carried to their end after a failure`() throws {
+    @Test func `the running targets of a batch finish after a failure`() throws {
         var run = try self.batch("size: 2")
         try run.start()
         #expect(try run.carryOut(.exited(status: 1), on: "zk1") == [])
         #expect(try run.carryOut(on: "zk2") == ["finish failed: zk1: exit status 1"])
     }
 
-    @Test func `a target in doubt is in doubt, however many may fail`() throws {
+    @Test func `a target in doubt puts the step in doubt, however many failures are allowed`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -467,14 +467,14 @@ import Testing
         #expect(try run.carryOut(on: "zk3") == ["finish escalated: zk2: the link broke"])
     }
 
-    @Test func `a refusal halts whatever the failures allowed`() throws {
+    @Test func `a refusal halts the step, however many failures are allowed`() throws {
         var run = try self.run(
             "run: { targets: ensemble, service: zookeeper, do: start, batch: { size: 1, max_failures: 3 } }\n    require: 1 > 2"
         )
         #expect(try run.start() == ["finish failed: zk1: '1 > 2' does not hold"])
     }
 
-    @Test func `what expressions see of a command is what happened`() throws {
+    @Test func `expressions see a command's actual results`() throws {
         var run = try Transcript(
             runbook(
                 """

@@ -23,14 +23,14 @@ import Testing
 
     static let act = "  - id: first\n    run: { targets: ensemble, service: zookeeper, do: start }\n    timeout: 1m"
 
-    @Test func `success goes through finally alone`() throws {
+    @Test func `success runs only finally`() throws {
         var run = try Transcript(Self.text("  - id: first\n    pause: 1s"))
         try run.start()
         #expect(try run.wake() == ["tell log: succeeded"])
         #expect(try run.told() == ["finish succeeded"])
     }
 
-    @Test func `a finish goes through finally alone, whatever its outcome`() throws {
+    @Test func `a finish runs only finally, whatever its outcome`() throws {
         for outcome in ["succeeded", "not_needed", "failed", "escalated"] {
             var run = try Transcript(Self.text("  - id: first\n    finish: { outcome: \(outcome) }"))
             #expect(try run.start() == ["tell log: succeeded"])
@@ -58,13 +58,13 @@ import Testing
         #expect(try run.carryOut(.exited(status: 3)) == ["finish failed: zk1: exit status 1"])
     }
 
-    @Test func `a finish in on_failure says how the run came out`() throws {
+    @Test func `a finish in on_failure sets the run's outcome`() throws {
         var run = try Transcript(runbook(Self.act) + "on_failure:\n  - id: tell\n    finish: { outcome: escalated }\n")
         try run.start()
         #expect(try run.carryOut(.exited(status: 1)) == ["finish escalated: zk1: exit status 1"])
     }
 
-    @Test func `its message is the reason, and a choice in finally is none`() throws {
+    @Test func `the message of a finish is the reason, and a choice in finally does not change it`() throws {
         let finish = "finish: { outcome: escalated, message: \"call us: ${{ run.reason }}\" }"
         let ends =
             "on_failure:\n  - id: tell\n    \(finish)\nfinally:\n  - id: route\n"
@@ -77,7 +77,7 @@ import Testing
 
     // MARK: Visits
 
-    @Test func `a step that was visited too often fails the run, and says so`() throws {
+    @Test func `exceeding max_visits fails the run`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -98,7 +98,7 @@ import Testing
 
     // MARK: Deadlines
 
-    @Test func `a step's deadline ends it, stops what is under way and takes its route`() throws {
+    @Test func `a step's deadline stops its commands and takes its route`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    deadline: 30s"))
         try run.start()
         let act = try run.begin()
@@ -108,7 +108,7 @@ import Testing
         #expect(run.left.first == "first timed_out: its deadline passed")
     }
 
-    @Test func `a deadline that passes changes nothing for a command that is in doubt`() throws {
+    @Test func `a deadline does not change a command that is in doubt`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    deadline: 30s"))
         try run.start()
         let act = try run.begin()
@@ -138,7 +138,7 @@ import Testing
         #expect(run.left.last == "each timed_out: its deadline passed")
     }
 
-    @Test func `the run's deadline stops what is under way and fails the run`() throws {
+    @Test func `the run's deadline stops running commands and fails the run`() throws {
         var run = try Transcript(Self.text(Self.act, head: "deadline: 10m"))
         try run.start()
         let act = try run.begin()
@@ -188,7 +188,7 @@ import Testing
     ]
 
     @Test(arguments: phases.indices)
-    func `a cancel ends the run at once where nothing is in flight, through finally`(index: Int) throws {
+    func `a cancel with nothing in flight goes straight to finally`(index: Int) throws {
         let phase = Self.phases[index]
         var run = try Transcript(Self.text(phase.steps))
         try run.start()
@@ -203,7 +203,7 @@ import Testing
         #expect(run.machine.wakeAt == nil)
     }
 
-    @Test func `a cancel waits for a command in flight to be gone`() throws {
+    @Test func `a cancel waits for a running command to stop`() throws {
         var run = try Transcript(Self.text(Self.act))
         try run.start()
         let act = try run.begin()
@@ -214,7 +214,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `a command that was done before it could be stopped is not proved any more`() throws {
+    @Test func `a command that finished before it could be stopped is not verified`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    verify: { tcp: { port: client }, expect: result.open }"))
         try run.start()
         let act = try run.begin()
@@ -222,7 +222,7 @@ import Testing
         #expect(try run.ended(act, .exited(status: 0)) == ["tell log: cancelled"])
     }
 
-    @Test func `a command that cannot be stopped for certain is in doubt, and the run says so`() throws {
+    @Test func `an unconfirmed stop leaves the command in doubt, and the run reports it`() throws {
         var run = try Transcript(Self.text(Self.act))
         try run.start()
         let act = try run.begin()
@@ -232,7 +232,7 @@ import Testing
         #expect(try run.told() == ["finish cancelled: \(reason)"])
     }
 
-    @Test func `a doubt that nobody settled is still told when the run is cancelled, inside a loop too`() throws {
+    @Test func `a cancelled run reports an unsettled command in doubt, also inside a loop`() throws {
         var run = try Transcript(
             Self.text(
                 "  - id: first\n    for_each: { as: n, in: ensemble }\n    steps: [{ id: inner, run: { targets: \"[n]\", service: zookeeper, do: start } }]"
@@ -244,7 +244,7 @@ import Testing
         #expect(try run.told().first?.contains("first is in_doubt: first[0]/inner: zk1: the link broke") == true)
     }
 
-    @Test func `a cancel takes away a retry that was being waited for`() throws {
+    @Test func `a cancel drops a pending retry`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    retry: { attempts: 5, initial: 1s }"))
         try run.start()
         let act = try run.begin()
@@ -252,7 +252,7 @@ import Testing
         #expect(try run.ended(act, .exited(status: 1)) == ["tell log: cancelled"])
     }
 
-    @Test func `a cancel while a deadline is being enforced is the stronger word`() throws {
+    @Test func `a cancel takes precedence over a deadline that is being enforced`() throws {
         var run = try Transcript(Self.text("\(Self.act)\n    deadline: 30s"))
         try run.start()
         let act = try run.begin()
@@ -262,7 +262,7 @@ import Testing
         #expect(try run.told() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
-    @Test func `a cancel in on_failure skips to finally, one in finally is too late`() throws {
+    @Test func `a cancel in on_failure skips to finally, and one in finally is ignored`() throws {
         var run = try Transcript(Self.text(Self.act))
         try run.start()
         try run.carryOut(.exited(status: 1))
@@ -272,7 +272,7 @@ import Testing
         #expect(lines == [] || lines.first?.hasPrefix("finish failed") == true)
     }
 
-    @Test func `an input after the end is told and changes nothing`() throws {
+    @Test func `an input after the end is reported and ignored`() throws {
         var run = try Transcript(runbook("  - { id: done, finish: { outcome: succeeded } }"))
         try run.start()
         #expect(try run.cancel() == [])
@@ -281,7 +281,7 @@ import Testing
         #expect(run.machine.outcome == .succeeded)
     }
 
-    @Test func `a run begins once, with its start`() throws {
+    @Test func `a run starts exactly once, with its start event`() throws {
         let fresh = try Transcript(runbook("  - id: rest\n    pause: 5s"))
         var run = fresh
         #expect(throws: ReplayError.self) { try run.clock(after: .seconds(1)) }
@@ -290,7 +290,7 @@ import Testing
         #expect(throws: ReplayError.self) { try run.start() }
     }
 
-    @Test func `a run that is refused is over before it begins, with its reason`() throws {
+    @Test func `a refused run ends before it starts, with the reason`() throws {
         var run = try Transcript(runbook("  - id: rest\n    pause: 5s"))
         let event = RunEvent.refused(reason: "the lock 'cluster' is held", at: run.now)
         #expect(try run.send(event) == ["finish failed: the lock 'cluster' is held"])

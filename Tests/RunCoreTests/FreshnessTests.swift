@@ -8,7 +8,7 @@ import Testing
 
 /// Tests that decisions use fresh facts, and that step results do not change.
 @Suite struct FreshnessTests {
-    @Test func `a condition asks for the facts it reads, and is decided with them`() throws {
+    @Test func `a condition requests the facts that it reads before it is evaluated`() throws {
         let text = runbook("  - id: act\n    when: ensemble.all(n, n.serving)\n    pause: 5s")
         var run = try Transcript(text)
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
@@ -29,7 +29,7 @@ import Testing
         #expect(run.left.first?.hasPrefix("act refused: 'ensemble.all(n, n.serving)' could not be determined") == true)
     }
 
-    @Test func `a look that was skipped has not seen that all is well`() throws {
+    @Test func `the results of a skipped probe are unknown`() throws {
         let steps = """
               - { id: look, when: 1 > 2, probe: { targets: ensemble, tcp: { port: client } } }
               - id: act
@@ -42,7 +42,7 @@ import Testing
         #expect(run.left.last?.hasSuffix("could not be determined: 'look' was skipped") == true, "\(run.left)")
     }
 
-    @Test func `what the inventory says needs no look`() throws {
+    @Test func `inventory fields need no probe`() throws {
         var run = try Transcript(
             runbook("  - id: act\n    when: size(ensemble) > 2 && ensemble[0].voter\n    pause: 5s")
         )
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(arguments: [(Int64(5_000), false), (5_001, true)])
-    func `facts are asked for again when they are older than is fresh`(age: Int64, isAsked: Bool) throws {
+    func `stale facts are probed again`(age: Int64, isAsked: Bool) throws {
         var run = try Transcript(
             runbook(
                 """
@@ -69,7 +69,7 @@ import Testing
         #expect(try run.wake() == (isAsked ? ["observe zk1 zk2 zk3"] : []))
     }
 
-    @Test func `only the nodes whose facts are stale are asked`() throws {
+    @Test func `only nodes with stale facts are probed`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -92,7 +92,7 @@ import Testing
         #expect(try run.wake() == ["observe zk1 zk2 zk3"])
     }
 
-    @Test func `a step's results stay as they were`() throws {
+    @Test func `a step's results are not refreshed`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -111,7 +111,7 @@ import Testing
         #expect(try run.wake() == ["finish not_needed"])
     }
 
-    @Test func `a loop's element has today's facts`() throws {
+    @Test func `a loop's element has current facts`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -135,7 +135,7 @@ import Testing
         #expect(try run.observed(serving(down: ["zk3"])) == ["act start zookeeper on zk3"])
     }
 
-    @Test func `a value that was set holds the same nodes with today's facts`() throws {
+    @Test func `a variable keeps its nodes, with current facts`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -177,7 +177,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", "zk3")) == ["finish succeeded"])
     }
 
-    @Test func `a clock that is set back makes no fact look young for ever`() throws {
+    @Test func `setting the clock back does not keep facts fresh forever`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: a\n    when: ensemble.all(n, n.serving)\n    pause: 20s\n  - id: b\n    when: ensemble.all(n, n.serving)\n    pause: 1s"

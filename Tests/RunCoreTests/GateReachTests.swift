@@ -27,7 +27,7 @@ import Testing
 
     private static let down = "ensemble.filter(n, !n.serving)"
 
-    @Test func `a gate looks at what is behind it, and shows the nodes`() throws {
+    @Test func `a gate evaluates the targets of later steps and shows the nodes`() throws {
         var run = try Transcript(Self.text(Self.down))
         #expect(try run.start() == ["observe zk1 zk2 zk3"])
         #expect(
@@ -38,7 +38,7 @@ import Testing
     }
 
     // An approval covers only the listed nodes.
-    @Test func `a node that failed after people agreed is not touched`() throws {
+    @Test func `a node that failed after the approval is not changed`() throws {
         var run = try Transcript(Self.text(Self.down))
         try run.start()
         try run.observed(serving("zk1", "zk3", down: ["zk2"]))
@@ -53,7 +53,7 @@ import Testing
         #expect(run.acts.isEmpty)
     }
 
-    @Test func `fewer nodes than people agreed to are touched`() throws {
+    @Test func `a subset of the approved nodes may be changed`() throws {
         var run = try Transcript(Self.text(Self.down))
         try run.start()
         try run.observed(serving("zk1", down: ["zk2", "zk3"]))
@@ -62,7 +62,7 @@ import Testing
         #expect(try run.observed(serving("zk1", "zk2", down: ["zk3"])) == ["act x on zk3"])
     }
 
-    @Test func `what is found out behind the gate cannot be told at it, and is said to be so`() throws {
+    @Test func `targets that depend on later steps are shown as determined later`() throws {
         let look = "  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"
         let targets = "steps.look.results.filter(r, !r.open).map(r, r.target)"
         var run = try Transcript(Self.text(targets, between: look))
@@ -73,7 +73,7 @@ import Testing
         #expect(run.acts.map(\.target) == ["zk3"])
     }
 
-    @Test func `what a loop finds behind the gate, and on what an act depends, is said by the names of steps`() throws {
+    @Test func `a gate names the later steps that a loop or an action depends on`() throws {
         let steps = """
               - id: ask
                 approve: { message: May I?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -102,7 +102,7 @@ import Testing
         #expect(asked == ["ask ask 1: May I?\n" + lines.joined(separator: "\n")])
     }
 
-    @Test func `a whole selection is shown with its nodes, and results of before do not change`() throws {
+    @Test func `a gate lists the nodes of a selection, and of earlier results`() throws {
         var plain = try Transcript(Self.text("ensemble"))
         #expect(try plain.start() == ["ask ask 1: May I?\nAffected hosts:\n  touch: changes zk1, zk2, zk3"])
         let look = "  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"
@@ -115,7 +115,7 @@ import Testing
         #expect(try run.vote("lin") == ["close ask", "act x on zk2"])
     }
 
-    @Test func `a loop behind the gate is bound in all its iterations`() throws {
+    @Test func `an approval bounds all iterations of a later loop`() throws {
         let loop = """
               - id: ask
                 approve: { message: May I?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -136,7 +136,7 @@ import Testing
         #expect(run.left.contains { $0.contains("this step was approved for zk2, zk3") && $0.contains("zk1") })
     }
 
-    @Test func `each iteration's gate binds its own, and the next gate binds anew`() throws {
+    @Test func `each iteration's gate has its own scope, and the next gate sets a new one`() throws {
         let loop = """
               - id: each
                 for_each: { as: node, in: ensemble, serial: 3 }
@@ -161,7 +161,7 @@ import Testing
     }
 
     // The list shown to approvers must include every action that can follow.
-    @Test func `every act that can follow is named, and what only looks is not`() throws {
+    @Test func `a gate lists every later action, but no read-only steps`() throws {
         let steps = """
               - id: ask
                 approve: { message: May I?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -196,7 +196,7 @@ import Testing
     }
 
     // An empty list at the gate is binding too.
-    @Test func `a loop that has nothing to do at the gate does nothing later`() throws {
+    @Test func `a loop that is empty at the gate does nothing later`() throws {
         let loop = """
               - id: ask
                 approve: { message: May I?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -216,7 +216,7 @@ import Testing
         #expect(run.acts.isEmpty)
     }
 
-    @Test func `a vote is for these nodes`() throws {
+    @Test func `the digest of a vote covers the affected nodes`() throws {
         func digest(_ facts: [NodeName: [String: Fact]]) throws -> String {
             var run = try Transcript(Self.text(Self.down))
             try run.start()
@@ -228,7 +228,7 @@ import Testing
         #expect(try digest(serving("zk1", "zk2", down: ["zk3"])) == one)
     }
 
-    @Test func `what was agreed survives the engine`() throws {
+    @Test func `the approval scope survives an engine restart`() throws {
         var run = try Transcript(Self.text(Self.down))
         try run.start()
         try run.observed(serving("zk1", "zk3", down: ["zk2"]))

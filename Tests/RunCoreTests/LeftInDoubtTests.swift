@@ -24,7 +24,7 @@ import Testing
         return run
     }
 
-    @Test func `a cancelled run still knows what is in doubt, and people settle it one by one`() throws {
+    @Test func `a cancelled run keeps its commands in doubt until each is settled`() throws {
         var run = try self.cancelled()
         #expect(run.machine.doubts.isEmpty, "it is waiting for nothing any more")
         #expect(run.machine.leftInDoubt.map(\.target) == ["zk1", "zk2"])
@@ -38,7 +38,7 @@ import Testing
         #expect(run.notes.last == .ignored(.settlement("a", reason: "that step has no command in doubt")))
     }
 
-    @Test func `a word about something else settles nothing`() throws {
+    @Test func `settling a different command has no effect`() throws {
         var run = try self.cancelled()
         try run.settle("a", happened: true, target: "zk3")
         try run.settle("b", happened: true)
@@ -51,7 +51,7 @@ import Testing
         #expect(reason.contains("zk1: the command leaves no receipt; zk2: the command leaves no receipt"))
     }
 
-    @Test func `a run that came out well after all has left nothing`() throws {
+    @Test func `a run that ends successfully leaves nothing in doubt`() throws {
         let steps = """
               - id: a
                 run: { targets: "[ensemble[0]]", command: [x], effect: changes, repeat: never }

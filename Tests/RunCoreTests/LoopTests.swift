@@ -23,7 +23,7 @@ import Testing
         )
     }
 
-    @Test func `a body is walked for each element, one after the other`() throws {
+    @Test func `the body runs for each element in turn`() throws {
         var run = try Transcript(Self.text())
         #expect(try run.start() == ["act start zookeeper on zk1"])
         #expect(try run.carryOut() == ["probe tcp client on zk1"])
@@ -35,7 +35,7 @@ import Testing
         #expect(run.acts.map(\.step) == ["each[0]/start", "each[1]/start", "each[2]/start"])
     }
 
-    @Test func `so many at once as it says, or a share of all`() throws {
+    @Test func `loop concurrency is a number or a percentage`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         #expect(try run.start() == ["act start zookeeper on zk1", "act start zookeeper on zk2"])
         try run.carryOut(on: "zk2")
@@ -55,20 +55,20 @@ import Testing
         #expect(try run.wake() == ["act start zookeeper on zk2"])
     }
 
-    @Test func `no element is no failure`() throws {
+    @Test func `an empty list skips the loop`() throws {
         var run = try Transcript(Self.text(elements: "none"))
         #expect(try run.start() == ["finish succeeded"])
         #expect(run.left == ["each skipped: the list is empty"])
     }
 
-    @Test func `elements that cannot be told are refused`() throws {
+    @Test func `unknown elements are refused`() throws {
         var run = try Transcript(Self.text(elements: "\"ensemble.filter(n, n.serving)\""))
         try run.start()
         let lines = try run.observed(serving("zk1"))
         #expect(lines.first?.hasPrefix("finish failed: the elements") == true, "\(lines)")
     }
 
-    @Test func `after so many failures no further element is begun`() throws {
+    @Test func `no further iteration starts after the failure limit`() throws {
         var run = try Transcript(Self.text())
         try run.start()
         #expect(try run.carryOut(.exited(status: 1)) == ["finish failed: each[0]/start: zk1: exit status 1"])
@@ -78,7 +78,7 @@ import Testing
         #expect(try run.carryOut(.exited(status: 2)) == ["finish failed: each[1]/start: zk2: exit status 2"])
     }
 
-    @Test func `iterations under way are stopped after the failure that ends the loop`() throws {
+    @Test func `running iterations are stopped after the failure that ends the loop`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
@@ -86,7 +86,7 @@ import Testing
         #expect(try run.ended(other, .stopped) == ["finish failed: each[0]/start: zk1: exit status 1"])
     }
 
-    @Test func `what is in doubt after it was stopped is not hidden by the failure`() throws {
+    @Test func `the failure does not hide a stopped command that is in doubt`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         let other = try run.begin(on: "zk2")
@@ -96,7 +96,7 @@ import Testing
         #expect(run.left.last == "each in_doubt: each[1]/start: zk2: zk2 does not answer")
     }
 
-    @Test func `a failure among fewer than allowed still fails the loop at its end`() throws {
+    @Test func `a tolerated failure still fails the loop at its end`() throws {
         var run = try Transcript(Self.text(", serial: 3, stop_after_failures: 3"))
         try run.start()
         try run.carryOut(.exited(status: 1), on: "zk1")
@@ -106,7 +106,7 @@ import Testing
         #expect(try run.probed([:]) == ["finish failed: each[0]/start: zk1: exit status 1"])
     }
 
-    @Test func `what became of each element can be read afterwards`() throws {
+    @Test func `the outcome of each iteration can be read afterwards`() throws {
         let tell =
             "\n" + """
                       if_failed: tell
@@ -122,7 +122,7 @@ import Testing
         #expect(try run.carryOut(.exited(status: 1)) == ["tell oncall: [succeeded, failed, ] failed"])
     }
 
-    @Test func `a finish inside stops the others under way, then ends the run`() throws {
+    @Test func `a finish in a loop stops the other iterations, then ends the run`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -148,7 +148,7 @@ import Testing
         #expect(try run.ended(other, .exited(status: 0)) == ["finish not_needed: zk1"])
     }
 
-    @Test func `of two that finish the first counts`() throws {
+    @Test func `the first of two finishes wins`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -188,7 +188,7 @@ import Testing
         #expect(try run.told() == ["finish succeeded"])
     }
 
-    @Test func `a doubt inside a loop waits for a person, and the other iterations go on`() throws {
+    @Test func `an iteration in doubt waits for an operator while the others continue`() throws {
         var run = try Transcript(Self.text(", serial: 2"))
         try run.start()
         try run.carryOut(.inDoubt(reason: "the link broke"), on: "zk1")

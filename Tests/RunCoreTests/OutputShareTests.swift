@@ -10,7 +10,7 @@ import Testing
         CommandReport(.exited(status: 0), standardOutput: text, standardError: "e").bounded(to: limit)
     }
 
-    @Test func `one command keeps what it may, and many share`() {
+    @Test func `the output limit is shared among many commands`() {
         #expect(CommandReport.share(of: 0) == CommandReport.outputLimit)
         #expect(CommandReport.share(of: 64) == CommandReport.outputLimit)
         for targets in [65, 1_000, 9_999, 5_000_000] {
@@ -18,7 +18,7 @@ import Testing
         }
     }
 
-    @Test func `beginning and end are kept, no character is cut, and it is said`() {
+    @Test func `truncation keeps head and tail, splits no character, and is marked`() {
         let text = String(repeating: "äöü€😀", count: 100)
         for limit in 0...120 {
             let report = Self.report(text, limit: limit)

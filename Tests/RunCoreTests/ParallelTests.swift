@@ -36,7 +36,7 @@ import Testing
             notify: { channels: [oncall], message: "${{ steps.all_three.branches.zk1.outcome }} ${{ steps.all_three.branches.zk2.succeeded }} '${{ steps.all_three.branches.zk3.outcome }}'" }
         """
 
-    @Test func `all branches are walked at once, and the step succeeds when all have`() throws {
+    @Test func `all branches run concurrently, and the step succeeds when all do`() throws {
         var run = try Transcript(Self.text(after: Self.report))
         #expect(
             try run.start() == [
@@ -73,7 +73,7 @@ import Testing
         )
     }
 
-    @Test func `once one has succeeded where one is enough, the others are stopped and confirmed`() throws {
+    @Test func `when one success is enough, the other branches are stopped and confirmed`() throws {
         var run = try Transcript(Self.text("any", after: Self.report))
         try run.start()
         try run.carryOut(on: "zk1")
@@ -83,7 +83,7 @@ import Testing
         #expect(try run.ended(second, .stopped) == ["tell oncall: succeeded false 'cancelled'"])
     }
 
-    @Test func `so many are enough as the join says`() throws {
+    @Test func `the join sets how many branches must succeed`() throws {
         var run = try Transcript(Self.text("2", after: Self.report))
         try run.start()
         try run.carryOut(.exited(status: 1), on: "zk1")
@@ -94,7 +94,7 @@ import Testing
         #expect(run.left.contains { $0.hasPrefix("all_three succeeded: branch 'zk1': ") }, "\(run.left)")
     }
 
-    @Test func `fewer than needed is a failure, once the last one has ended`() throws {
+    @Test func `too few successes fail the step after the last branch ends`() throws {
         var run = try Transcript(Self.text("2"))
         try run.start()
         try run.carryOut(.exited(status: 1), on: "zk1")
@@ -162,7 +162,7 @@ import Testing
         #expect(try run.ended(act, .stopped) == ["finish failed: its deadline passed"])
     }
 
-    @Test func `another engine takes all branches up`() throws {
+    @Test func `another engine resumes all branches`() throws {
         var run = try Transcript(Self.text())
         try run.start()
         try run.begin(on: "zk1")
@@ -174,7 +174,7 @@ import Testing
         )
     }
 
-    @Test func `a branch that was not come to has no outcome`() throws {
+    @Test func `a branch that was not reached has no outcome`() throws {
         let text = runbook(
             """
               - id: skip
@@ -194,7 +194,7 @@ import Testing
         "parallel: { branches: { a: [{ id: a, ACT }], b: [{ id: b, finish: { outcome: not_needed } }] } }",
         "for_each: { as: n, in: '[1, 0]', serial: 2 }, steps: [{ id: a, require: '1 / n > 0', ACT }]",
     ])
-    func `what is stopped by the event that asked for it is not sent`(step: String) throws {
+    func `a command stopped by the same event that requested it is not sent`(step: String) throws {
         let act = "run: { local: true, command: [act], effect: reads }"
         var run = try Transcript("runbook: r\nsteps: [{ id: both, \(step.replacing("ACT", with: act)) }]\n")
         try run.start()
@@ -205,7 +205,7 @@ import Testing
         "notify: { channels: [oncall], message: m }",
         "approve: { message: m, from: [role:sre], timeout: 1m, on_timeout: refused }",
     ])
-    func `nobody is told or asked by a branch that has lost at once`(verb: String) throws {
+    func `a branch that loses immediately sends no notification or approval request`(verb: String) throws {
         let branches = "{ a: [{ id: a, \(verb) }], b: [{ id: b, set: { n: '1' } }] }"
         var run = try Transcript("runbook: r\nsteps: [{ id: both, parallel: { join: any, branches: \(branches) } }]\n")
         #expect(try run.start().count == 1 && run.finish?.outcome == .succeeded)

@@ -47,7 +47,7 @@ import Testing
             ("steps.look.results.filter(r, r.open).map(r, r.target) + some", 2, ["n1", "n2"]),
         ]
     )
-    func `a computed list is no longer than what it is made from`(
+    func `a computed list is bounded by its source`(
         expression: String,
         most: Int,
         names: [String]
@@ -60,7 +60,7 @@ import Testing
         #expect(among.map(\.text) == names)
     }
 
-    @Test func `a loop is as long as its list, and its steps are about the nodes of the list`() throws {
+    @Test func `a loop is bounded by its list, and its steps target the list's nodes`() throws {
         let preview = try self.preview(
             """
               - id: look
@@ -92,7 +92,7 @@ import Testing
             ("steps.look.results[0].open ? [1, 2, 3] : [1]", 3), ("longer", nil), ("down", 2),
         ] as [(String, Int?)]
     )
-    func `a loop over anything is as long as its list`(list: String, rounds: Int?) throws {
+    func `a loop over any list is bounded by the list's length`(list: String, rounds: Int?) throws {
         let preview = try self.preview(
             """
               - id: look
@@ -114,7 +114,7 @@ import Testing
         #expect((preview.boundlessText == nil) == (rounds != nil))
     }
 
-    @Test func `a length that only the run can tell has no bound, unless a deadline gives it one`() throws {
+    @Test func `a duration known only at run time is unbounded without a deadline`() throws {
         let steps = """
               - id: ask
                 probe: { http: { url: "http://127.0.0.1/" } }
@@ -127,7 +127,7 @@ import Testing
         #expect(bounded.boundlessText == nil && bounded.longest < .minutes(11))
     }
 
-    @Test func `the best time is that of the shortest way on which all goes well`() throws {
+    @Test func `the best case is the shortest successful path`() throws {
         let preview = try self.preview(
             """
               - id: look
@@ -154,7 +154,7 @@ import Testing
         "for_each: { as: n, in: all }, steps: STEPS",
         "parallel: { branches: { a: STEPS, b: [{ id: other, pause: 5m }] } }",
     ])
-    func `a finish inside a step cuts the best time short`(step: String) throws {
+    func `a nested finish shortens the best case`(step: String) throws {
         let inside = "[{ id: rest, pause: 1m }, { id: done, when: 'all[0].serving', finish: { outcome: succeeded } }]"
         let steps = "  - { id: outer, \(step.replacing("STEPS", with: inside)) }\n  - { id: settle, pause: 10m }"
         #expect(try self.preview(steps).shortest == .minutes(1))
@@ -169,7 +169,7 @@ import Testing
         #expect(try self.preview(steps).longest == .minutes(10))
     }
 
-    @Test func `steps know which list they are in`() throws {
+    @Test func `each step records its region`() throws {
         let text = """
             runbook: test
             title: A test
@@ -199,7 +199,7 @@ import Testing
             6
         ),
     ])
-    func `each look that a condition may wait for is in the longest time`(step: String, looks: Int) throws {
+    func `the worst case includes every probe that a condition may wait for`(step: String, looks: Int) throws {
         func longest(_ condition: String) throws -> Milliseconds {
             try self.preview("  - { id: it, \(step.replacing("CONDITION", with: "'\(condition)'")) }").longest
         }
@@ -211,13 +211,13 @@ import Testing
         "deadline: 1m\nsteps: [{ id: c, call: { runbook: sub.yaml } }]",
         "steps: [{ id: l, for_each: { as: x, in: '[1, 2]' }, deadline: 1m, steps: [{ id: c, call: { runbook: sub.yaml } }] }]",
     ])
-    func `a deadline does not cut short how a called runbook tidies up`(text: String) throws {
+    func `a deadline does not shorten the cleanup of a called runbook`(text: String) throws {
         let sub = "runbook: sub\nsteps: [{ id: p, pause: 5m }]\nfinally: [{ id: q, pause: 1h }]\n"
         let preview = PlanPreview(of: try PlanFixture.binding("runbook: r\n\(text)\n", calling: ["sub.yaml": sub]))
         #expect((.minutes(61) ..< .minutes(62)).contains(preview.longest))
     }
 
-    @Test func `each visit counts, for what it undoes and for which step takes longest`() throws {
+    @Test func `every visit counts for the undo time and for the dominating step`() throws {
         let act = "run: { local: true, command: [act], effect: changes }"
         let text = """
             runbook: r
@@ -234,13 +234,13 @@ import Testing
         #expect(preview.longest > .minutes(180) && preview.dominating == "loop")
     }
 
-    @Test func `what follows an end that may be skipped counts`() throws {
+    @Test func `steps after a skippable finish count`() throws {
         let steps =
             "  - { id: end, when: 'size(all) > 9', finish: { outcome: not_needed } }\n  - { id: rest, pause: 1h }"
         #expect(try self.preview(steps).longest >= .minutes(60))
     }
 
-    @Test func `each iteration that ends may hold up all others by its pause`() throws {
+    @Test func `the worst case includes the pause after every iteration`() throws {
         let elements = (0..<20).map(String.init).joined(separator: ",")
         let loop = "for_each: { as: i, in: '[\(elements)]', serial: 4, pause: 1m }"
         let steps = "  - { id: each, \(loop), steps: [{ id: work, when: i % 5 != 3, pause: 70s }] }"

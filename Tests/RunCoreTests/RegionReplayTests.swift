@@ -88,7 +88,7 @@ import Testing
     // Every run ends, no started command is resent, replay gives the same state after every crash, and time advances.
     // Events are chosen at random, and a failure reports its random seed.
     @Test(arguments: 0..<200)
-    func `a run ends well whatever happens to it`(seed: Int) throws {
+    func `a run terminates cleanly under random faults`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(5_000 + seed))
         var run = try Self.everything()
         try run.start()
@@ -102,7 +102,7 @@ import Testing
     // The engine may crash after any record. The test records runs, replays every prefix, resumes it in another engine,
     // and answers truthfully until the run ends.
     @Test(arguments: 0..<8)
-    func `every prefix of a record can be taken up and brought to an end`(seed: Int) throws {
+    func `every prefix of a journal can be resumed to completion`(seed: Int) throws {
         struct First: Picker {
             mutating func pick(below bound: Int) -> Int { 0 }
         }

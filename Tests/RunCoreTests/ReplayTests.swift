@@ -31,7 +31,7 @@ private struct FirstPicker: Picker {
     // Every run ends, no started command is resent, replay gives the same state after every crash, and time advances.
     // Events are chosen at random in three hundred runs, and a failure reports its random seed.
     @Test(arguments: 0..<300)
-    func `a run ends well whatever happens to it`(seed: Int) throws {
+    func `a run terminates cleanly under random faults`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(seed))
         var run = try Transcript.ofEverything()
         try run.start()
@@ -46,7 +46,7 @@ private struct FirstPicker: Picker {
     // The engine may crash after any record. The test records runs, replays every prefix, resumes it in another engine,
     // and answers truthfully until the run ends.
     @Test(arguments: 0..<12)
-    func `every prefix of a record can be taken up and brought to an end`(seed: Int) throws {
+    func `every prefix of a journal can be resumed to completion`(seed: Int) throws {
         var dice = SeededGenerator(seed: UInt64(1_000 + seed))
         let fresh = try Transcript.ofEverything()
         var run = fresh
@@ -96,7 +96,7 @@ private struct FirstPicker: Picker {
 
     // One command with verification and a retry always ends with an accurate outcome. The test enumerates every
     // response and every point for a single crash.
-    @Test func `one command comes to an end in every small world`() throws {
+    @Test func `a single command terminates under every combination of faults`() throws {
         let text = runbook(
             """
               - id: act

@@ -23,7 +23,7 @@ import Testing
         )
     }
 
-    @Test func `a request is sent by the engine itself, and its answer is typed`() throws {
+    @Test func `the engine sends a request itself, and its response is typed`() throws {
         var run = try Self.run(
             "method: PUT, effect: changes, headers: { X-Run: \"${{ run.id }}\" }, body: \"a=${{ 1 + 1 }}\"",
             after:
@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test(arguments: [(200, true), (204, true), (299, true), (302, false), (404, false), (500, false)])
-    func `two hundreds are success, unless it says otherwise`(status: Int, isFine: Bool) throws {
+    func `a 2xx status is success by default`(status: Int, isFine: Bool) throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
         let lines = try run.carryOut(.exited(status: status))
@@ -50,7 +50,7 @@ import Testing
         )
     }
 
-    @Test func `it says which statuses are success`() throws {
+    @Test func `a request can list its successful statuses`() throws {
         var run = try Self.run("method: POST, effect: changes, expect_status: [202, 400..404]")
         try run.start()
         #expect(try run.carryOut(.exited(status: 403)) == ["tell oncall: succeeded"])
@@ -61,7 +61,7 @@ import Testing
 
     // A gateway error does not prove that nothing happened.
     @Test(arguments: [502, 504])
-    func `a gateway's status leaves it in doubt what happened behind it`(status: Int) throws {
+    func `a gateway error leaves the request in doubt`(status: Int) throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
         #expect(try run.carryOut(.exited(status: status)) == [])
@@ -73,7 +73,7 @@ import Testing
         )
     }
 
-    @Test func `what is in doubt is settled by what verify shows`() throws {
+    @Test func `verification settles a request in doubt`() throws {
         var run = try Self.run(
             "method: POST, effect: changes",
             step: "    verify: { http: { url: \"http://control/state\" }, expect: result.status == 200 }"
@@ -83,14 +83,14 @@ import Testing
         #expect(try run.probed([:], engine: ["status": .int(200)]) == ["tell oncall: succeeded"])
     }
 
-    @Test func `without a proof it waits for a person`() throws {
+    @Test func `a request in doubt without verification waits for an operator`() throws {
         var run = try Self.run("method: POST, effect: changes")
         try run.start()
         #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == [])
         #expect(try run.settle("ask", happened: true) == ["tell oncall: succeeded"])
     }
 
-    @Test func `a request that only reads is safe to send again`() throws {
+    @Test func `a read-only request is safe to resend`() throws {
         var run = try Self.run("method: GET", step: "    retry: { attempts: 2, initial: 5s }")
         try run.start()
         #expect(run.acts.first?.repeating == .safe)
@@ -99,7 +99,7 @@ import Testing
         #expect(try run.carryOut(.exited(status: 200)) == ["tell oncall: succeeded"])
     }
 
-    @Test func `a retry has a key of its own, and a resumed engine the same`() throws {
+    @Test func `a retry gets a new idempotency key, and a resume keeps the key`() throws {
         var run = try Self.run(
             "method: POST, effect: changes, idempotency_key: true",
             step: "    retry: { attempts: 2, initial: 5s }"
@@ -113,7 +113,7 @@ import Testing
         #expect(Set(run.acts.map(\.effect)).count == 2)
     }
 
-    @Test func `what cannot be told is not sent`() throws {
+    @Test func `a request with an unknown value is not sent`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -132,7 +132,7 @@ import Testing
         #expect(try run.probed([:]).first == "finish failed: the engine's machine: the body could not be determined")
     }
 
-    @Test func `an answer that is no JSON, or was cut, has none`() throws {
+    @Test func `an invalid or truncated response has no JSON value`() throws {
         for (output, word) in [("<html>", "no JSON"), ("[1", "no JSON")] {
             var run = try Self.run("method: GET", after: "${{ steps.ask.result.json.x }}")
             try run.start()

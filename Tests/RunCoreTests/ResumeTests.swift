@@ -23,7 +23,7 @@ import Testing
             "  - id: each\n    for_each: { as: n, in: ensemble, serial: 3 }\n    steps: [{ id: say, notify: { channels: [c], message: \"${{ n }}\" } }]",
         ]
     )
-    func `what was open is asked for again`(steps: String) throws {
+    func `pending requests are reissued`(steps: String) throws {
         var run = try Transcript(runbook(steps))
         let asked = try run.start()
         #expect(!asked.isEmpty)
@@ -31,7 +31,7 @@ import Testing
         #expect(try run.restart() == asked)
     }
 
-    @Test func `an answer to the engine before counts, if the question is the same`() throws {
+    @Test func `a response to the previous engine counts if the request is the same`() throws {
         var run = try Transcript(runbook("  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }"))
         try run.start()
         let before = run.open
@@ -39,7 +39,7 @@ import Testing
         #expect(run.open == before)
     }
 
-    @Test func `a notice that is told again has the same id`() throws {
+    @Test func `a resent notice keeps its id`() throws {
         var run = try Transcript(runbook("  - id: tell\n    notify: { channels: [oncall], message: m }"))
         try run.start()
         let before = run.open
@@ -55,7 +55,7 @@ import Testing
         #expect(try run.vote("max") == ["close ask", "finish succeeded"])
     }
 
-    @Test func `a moment that is waited for stays the same`() throws {
+    @Test func `a wake time is unchanged by a resume`() throws {
         var run = try Transcript(runbook("  - id: rest\n    pause: 5m"))
         try run.start()
         let moment = run.machine.wakeAt
@@ -67,14 +67,14 @@ import Testing
 
     // MARK: Commands
 
-    @Test func `a command that did not begin is sent, the same one`() throws {
+    @Test func `a command that did not start is resent unchanged`() throws {
         var run = try Transcript(runbook(Self.act))
         try run.start()
         #expect(try run.restart() == ["act start zookeeper on zk1"])
         #expect(run.acts.count == 2 && run.acts[0] == run.acts[1])
     }
 
-    @Test func `a command that began is asked about and not sent`() throws {
+    @Test func `a command that started is queried, not resent`() throws {
         var run = try Transcript(runbook(Self.act))
         try run.start()
         let act = try run.begin()
@@ -83,7 +83,7 @@ import Testing
         #expect(try run.ended(act, .exited(status: 0)) == ["finish succeeded"])
     }
 
-    @Test func `what made a command permissible is looked at again when the engine was away for long`() throws {
+    @Test func `a command's precondition is reevaluated after a long outage`() throws {
         var run = try Transcript(runbook(Self.act + Self.require))
         try run.start()
         #expect(try run.observed(serving("zk2", down: ["zk1", "zk3"])) == ["act start zookeeper on zk1"])
@@ -101,7 +101,7 @@ import Testing
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
     }
 
-    @Test func `a proof that was under way is looked for again`() throws {
+    @Test func `a verification in progress is probed again`() throws {
         var run = try Transcript(
             runbook(Self.act + "\n    verify: { tcp: { port: client }, expect: result.open, every: 10s }")
         )
@@ -113,7 +113,7 @@ import Testing
         #expect(try run.wake() == ["probe tcp client on zk1"])
     }
 
-    @Test func `a doubt is told again, its host is asked again, and it still waits for a person`() throws {
+    @Test func `a command in doubt is reported and queried again, and still waits for an operator`() throws {
         var run = try Transcript(runbook(Self.act))
         try run.start()
         let act = try run.begin()
@@ -137,7 +137,7 @@ import Testing
         #expect(run.machine.doubts.isEmpty)
     }
 
-    @Test func `a person who settles while the host is asked is not overruled, and the late answer is noted`() throws {
+    @Test func `a settlement during an inquiry stands, and the late response is logged`() throws {
         var run = try Transcript(runbook(Self.act + "\n    retry: { attempts: 2, initial: 5s }"))
         try run.start()
         let act = try run.begin()
@@ -153,7 +153,7 @@ import Testing
         #expect(try run.wake() == ["act start zookeeper on zk1 #2"])
     }
 
-    @Test func `a command without a receipt is not asked about again`() throws {
+    @Test func `a command without a receipt is not queried again`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: act\n    run: { targets: \"[ensemble[0]]\", command: [x], effect: changes, repeat: never }"
@@ -164,7 +164,7 @@ import Testing
         #expect(try run.restart() == [])
     }
 
-    @Test func `a record of an older engine says that a command in doubt may still run`() throws {
+    @Test func `an older engine's record implies that a command in doubt may still run`() throws {
         let at = Instant(milliseconds: 5)
         for mayStillRun in [true, false] {
             let event = RunEvent.ended("e", CommandReport(.inDoubt(reason: "why", mayStillRun: mayStillRun)), at: at)
@@ -180,7 +180,7 @@ import Testing
 
     // MARK: Stopping
 
-    @Test func `a command that is cancelled before it began is over, for this engine and the next`() throws {
+    @Test func `a command cancelled before it started stays cancelled after a resume`() throws {
         var run = try Transcript(runbook(Self.act))
         try run.start()
         #expect(try run.cancel() == ["finish cancelled: cancelled by lin: wrong cluster"])
@@ -188,7 +188,7 @@ import Testing
         #expect(run.acts.count == 1)
     }
 
-    @Test func `a command that the host says was never sent is sent anew, and that is no try`() throws {
+    @Test func `a command that the host reports as never sent is resent without using an attempt`() throws {
         var run = try Transcript(runbook(Self.act + "\n    retry: { attempts: 2, initial: 1s }"))
         try run.start()
         let act = try run.begin()
@@ -200,7 +200,7 @@ import Testing
         #expect(Set(run.acts.map(\.effect)).count == 3)
     }
 
-    @Test func `a command that was being stopped is asked about and stopped again`() throws {
+    @Test func `a command that was being stopped is queried and stopped again`() throws {
         var run = try Transcript(runbook(Self.act))
         try run.start()
         let act = try run.begin()
@@ -209,7 +209,7 @@ import Testing
         #expect(try run.ended(act, .stopped).first?.hasPrefix("finish cancelled") == true)
     }
 
-    @Test func `nothing is begun after a deadline that passed while no engine was there`() throws {
+    @Test func `nothing starts after a deadline that passed during an outage`() throws {
         for (steps, head) in [(Self.act + "\n    deadline: 5m", ""), (Self.act, "deadline: 5m")] {
             var run = try Transcript(runbook(steps, head: head))
             try run.start()
@@ -220,7 +220,7 @@ import Testing
         }
     }
 
-    @Test func `a command under way when the deadline passed is stopped by the next engine`() throws {
+    @Test func `the next engine stops a command that was running at the deadline`() throws {
         var run = try Transcript(runbook(Self.act, head: "deadline: 5m"))
         try run.start()
         let act = try run.begin()
@@ -229,7 +229,7 @@ import Testing
         #expect(try run.ended(act, .stopped) == ["finish failed: the run's deadline passed"])
     }
 
-    @Test func `a deadline of a loop that passed meanwhile lets none of its commands begin`() throws {
+    @Test func `a loop whose deadline passed during an outage starts no commands`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: each\n    deadline: 5m\n    for_each: { as: n, in: ensemble, serial: 3 }\n    steps: [{ id: s, run: { targets: \"[n]\", service: zookeeper, do: start } }]"
@@ -241,7 +241,7 @@ import Testing
         #expect(try run.ended(act, .stopped) == ["finish failed: its deadline passed"])
     }
 
-    @Test func `a gate whose time passed meanwhile is closed and not opened again`() throws {
+    @Test func `a gate that timed out during an outage is closed, not reopened`() throws {
         var run = try Transcript(ApprovalTests.text())
         try run.start()
         let lines = try run.restart(after: .minutes(20))

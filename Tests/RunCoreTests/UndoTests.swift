@@ -37,7 +37,7 @@ import Testing
         return run
     }
 
-    @Test func `what happened is undone, the last first, one after the other`() throws {
+    @Test func `completed actions are undone one at a time in reverse order`() throws {
         var run = try Self.failing()
         #expect(try run.carryOut(.exited(status: 1)) == ["act unmark zk3 on zk3"])
         #expect(try run.carryOut() == ["act unmark zk2 on zk2"])
@@ -54,14 +54,14 @@ import Testing
         #expect(Set(run.acts.map(\.effect)).count == run.acts.count)
     }
 
-    @Test func `only where it happened`() throws {
+    @Test func `an action is undone only on the targets where it ran`() throws {
         var run = try Transcript(runbook(Self.stopAndFail) + Self.ending)
         try run.start()
         try run.carryOut()
         #expect(try run.carryOut(.exited(status: 1)) == ["act start kafka on b1"])
     }
 
-    @Test func `what was done is undone also when nothing showed it`() throws {
+    @Test func `an action is undone even if its verification failed`() throws {
         let stop = """
               - id: stop
                 run: { targets: "[ensemble[0]]", service: zookeeper, do: stop }
@@ -76,7 +76,7 @@ import Testing
         #expect(run.acts.last?.step == "undo/stop")
     }
 
-    @Test func `what was settled as happened is undone, and what was settled otherwise is not`() throws {
+    @Test func `an action is undone only if it was settled as happened`() throws {
         for happened in [true, false] {
             var run = try Transcript(runbook(Self.stopAndFail) + Self.ending)
             try run.start()
@@ -90,13 +90,13 @@ import Testing
         }
     }
 
-    @Test func `nothing is undone that a route has taken care of, or by a cancel`() throws {
+    @Test func `nothing is undone after a routed failure or a cancel`() throws {
         var run = try Self.failing()
         #expect(try run.cancel() == ["finish cancelled: cancelled by lin: wrong cluster"])
     }
 
     // A partial undo needs an operator's attention.
-    @Test func `an undo that fails stops the undoing, and the run is escalated`() throws {
+    @Test func `a failed undo stops the rollback and escalates the run`() throws {
         var run = try Self.failing()
         try run.carryOut(.exited(status: 1))
         try run.carryOut()
@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(arguments: ["succeeded", "not_needed", "failed"], ["rolled back", "${{ run.reason }}"])
-    func `no finish hides that the undoing stopped`(outcome: String, message: String) throws {
+    func `a finish does not hide a stopped rollback`(outcome: String, message: String) throws {
         let end = "    - { id: end, finish: { outcome: \(outcome), message: '\(message)' } }\n"
         var run = try Self.failing(endingWith: end)
         try run.carryOut(.exited(status: 1))
@@ -118,7 +118,7 @@ import Testing
     }
 
     // An action with an unknown outcome is not undone.
-    @Test func `what is in doubt is not undone blindly`() throws {
+    @Test func `an action in doubt is not undone automatically`() throws {
         let text =
             runbook(
                 """
@@ -141,7 +141,7 @@ import Testing
         #expect(try run.told().first?.hasPrefix("finish escalated: ") == true)
     }
 
-    @Test func `an undo in doubt waits for a person like any act`() throws {
+    @Test func `an undo in doubt waits for an operator like any action`() throws {
         var run = try Self.failing()
         try run.carryOut(.exited(status: 1))
         #expect(try run.carryOut(.inDoubt(reason: "the link broke")) == [])
@@ -149,7 +149,7 @@ import Testing
         #expect(try run.settle("undo/each[2]/mark", happened: true) == ["act unmark zk2 on zk2"])
     }
 
-    @Test func `cancel stops the undoing`() throws {
+    @Test func `a cancel stops the rollback`() throws {
         var run = try Self.failing()
         try run.carryOut(.exited(status: 1))
         let act = try run.begin()
@@ -159,7 +159,7 @@ import Testing
         #expect(lines.first?.contains("not undone: each[2]/mark, each[1]/mark, each[0]/mark, stop") == true)
     }
 
-    @Test func `another engine takes the undoing up`() throws {
+    @Test func `another engine resumes the rollback`() throws {
         var run = try Self.failing()
         try run.carryOut(.exited(status: 1))
         try run.carryOut()
@@ -193,7 +193,7 @@ import Testing
         )
     }
 
-    @Test func `what a called runbook did is undone by its caller, seen as it saw it`() throws {
+    @Test func `the caller undoes a called runbook's actions in that runbook's scope`() throws {
         var run = try Self.calling()
         try run.start()
         try run.carryOut()
@@ -202,7 +202,7 @@ import Testing
         #expect(run.acts.last?.step == "undo/drain/out")
     }
 
-    @Test func `the undo of a call takes the place of those of its steps`() throws {
+    @Test func `the undo of a call replaces those of its steps`() throws {
         var run = try Self.calling("    undo: { run: { local: true, command: [refill], effect: changes } }")
         try run.start()
         try run.carryOut()
@@ -211,7 +211,7 @@ import Testing
         #expect(try run.carryOut().first?.hasPrefix("tell oncall") == true)
     }
 
-    @Test func `where the undoing of a called runbook stops, its caller undoes nothing`() throws {
+    @Test func `the caller undoes nothing if the called runbook's rollback stopped`() throws {
         let act = "run: { local: true, command: [act], effect: changes }"
         let head = "on_failure: undo\nsteps:\n  - { id: first, \(act), undo: { \(act) } }\n"
         var run = try Transcript(
@@ -246,13 +246,13 @@ import Testing
         return run
     }
 
-    @Test func `a join waits for a called runbook that undoes`() throws {
+    @Test func `a join waits for a called runbook that is rolling back`() throws {
         var run = try Self.losingWhileUndoing()
         try run.send(.ended(try #require(run.acts.last).effect, CommandReport(.exited(status: 0)), at: run.now))
         #expect(run.finish?.outcome == .succeeded && run.acts.count == 3)
     }
 
-    @Test func `a person stops it all the same`() throws {
+    @Test func `an operator's cancel still stops a called runbook's rollback`() throws {
         var run = try Self.losingWhileUndoing()
         #expect(try run.send(.cancelRequested(by: "ada", because: "", at: run.now)).first?.hasPrefix("stop") == true)
     }
@@ -262,7 +262,7 @@ import Testing
         "steps: [{ id: a, ACT }, { id: fail, ACT }]\nfinally: [{ id: end, call: { runbook: tidy } }]",
         "steps: [{ id: a, ACT }, { id: fail, ACT }]\non_failure: [{ id: end, call: { runbook: tidy } }]",
     ])
-    func `no caller undoes how a called runbook has tidied up`(inner: String) throws {
+    func `the caller does not undo a called runbook's cleanup`(inner: String) throws {
         let act = "run: { local: true, command: [act], effect: changes }"
         var run = try Transcript(
             "runbook: outer\non_failure: undo\nsteps: [{ id: inner, call: { runbook: inner } }]\n",

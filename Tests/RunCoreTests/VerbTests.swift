@@ -10,14 +10,14 @@ import Testing
 @Suite struct VerbTests {
     static let done = "  - id: done\n    finish: { outcome: succeeded, message: fine }"
 
-    @Test func `a run without steps to do is over at once`() throws {
+    @Test func `a run that only finishes ends at once`() throws {
         var run = try Transcript(runbook(Self.done))
         #expect(try run.start() == ["finish succeeded: fine"])
         #expect(run.machine.outcome == .succeeded)
         #expect(run.machine.wakeAt == nil)
     }
 
-    @Test func `a probe asks once and keeps what was answered and what was not`() throws {
+    @Test func `a probe runs once and keeps both answered and unanswered results`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -38,7 +38,7 @@ import Testing
         #expect(try run.told() == ["finish succeeded"])
     }
 
-    @Test func `settings and clusters are read from what the run is bound to`() throws {
+    @Test func `settings and clusters come from the run's binding`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -54,7 +54,7 @@ import Testing
         #expect(told.hasPrefix("tell oncall: rests 2m, of (unknown: "), "\(told)")
     }
 
-    @Test func `a silent target leaves what is asked of it unknown`() throws {
+    @Test func `the fields of an unresponsive target are unknown`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -72,7 +72,7 @@ import Testing
         #expect(run.left.last?.contains("could not be determined") == true)
     }
 
-    @Test func `an answer to another question changes nothing`() throws {
+    @Test func `a response to another request is ignored`() throws {
         var run = try Transcript(
             runbook("  - id: look\n    probe: { targets: ensemble, tcp: { port: client } }\n\(Self.done)")
         )
@@ -83,7 +83,7 @@ import Testing
         #expect(run.machine == before)
     }
 
-    @Test func `a wait looks until the condition has held often enough in a row`() throws {
+    @Test func `a wait probes until the condition has held often enough in a row`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -123,7 +123,7 @@ import Testing
         #expect(try run.wake() == ["finish failed: not within 1m: \(clause)"])
     }
 
-    @Test func `a wait whose time is up says what was missing`() throws {
+    @Test func `a wait that times out reports the unmet condition`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: up\n    wait: { targets: ensemble, tcp: { port: client }, until: result.open, every: 40s }\n    timeout: 1m"
@@ -149,7 +149,7 @@ import Testing
         #expect(timeouts == [.seconds(seconds)])
     }
 
-    @Test func `results that are unknown do not hold`() throws {
+    @Test func `unknown results do not satisfy a condition`() throws {
         var run = try Transcript(
             runbook(
                 "  - id: up\n    wait: { targets: ensemble, tcp: { port: client }, until: result.open, every: 40s }\n    timeout: 30s"
@@ -176,7 +176,7 @@ import Testing
         #expect(try run.probed([:], engine: ["status": .int(503)]) == ["tell oncall: 503"])
     }
 
-    @Test func `a probe of something that cannot be told is refused`() throws {
+    @Test func `a probe with an unknown value is refused`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -191,7 +191,7 @@ import Testing
         #expect(try run.probed([:]) == ["finish failed: a value in the probe could not be determined"])
     }
 
-    @Test func `a notice that nobody took does not hold up the run, nor hide its reason`() throws {
+    @Test func `an undelivered notice neither blocks the run nor hides its reason`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -211,7 +211,7 @@ import Testing
         #expect(run.left[1] == "tell failed: oncall: no route; phone: no route")
     }
 
-    @Test func `a notice that one channel took is told, and a route for the other case is taken`() throws {
+    @Test func `a notice succeeds if one channel delivers it, and otherwise takes its route`() throws {
         let text = runbook(
             """
               - id: tell
@@ -231,7 +231,7 @@ import Testing
         #expect(try run.told(failing: ["phone", "oncall"]) == ["finish escalated: oncall: no route; phone: no route"])
     }
 
-    @Test func `a message says what is unknown instead of holding up the run`() throws {
+    @Test func `a message shows unknown values instead of blocking the run`() throws {
         var run = try Transcript(
             runbook("  - id: tell\n    notify: { channels: [oncall], message: 'up: ${{ ensemble[0].serving }}' }")
         )
@@ -239,7 +239,7 @@ import Testing
         #expect(lines.count == 1 && lines[0].hasPrefix("tell oncall: up: (unknown: "), "\(lines)")
     }
 
-    @Test func `a pause ends when its time has come and not before`() throws {
+    @Test func `a pause ends at its time and not before`() throws {
         var run = try Transcript(runbook("  - id: rest\n    pause: 30s\n\(Self.done)"))
         #expect(try run.start() == [])
         #expect(run.machine.wakeAt == run.now + .seconds(30))
@@ -247,7 +247,7 @@ import Testing
         #expect(try run.clock(after: .seconds(1)) == ["finish succeeded: fine"])
     }
 
-    @Test func `a pause may be a parameter, and one of no length is none`() throws {
+    @Test func `a pause may be a parameter, and a zero pause ends at once`() throws {
         let text = runbook(
             "  - id: rest\n    pause: parameters.wait\n\(Self.done)",
             head: "parameters: { wait: { type: duration } }"
@@ -259,7 +259,7 @@ import Testing
         #expect(try run.start() == ["finish succeeded: fine"])
     }
 
-    @Test func `a value that is set is a name from then on`() throws {
+    @Test func `a variable is available after it is set`() throws {
         var run = try Transcript(
             runbook(
                 """
@@ -306,14 +306,14 @@ import Testing
         )
     }
 
-    @Test func `a condition that cannot be told is not passed over for a later one that holds`() throws {
+    @Test func `an unknown condition is not skipped for a later true one`() throws {
         var run = try Transcript(runbook(Self.choice))
         try run.start()
         let lines = try run.probed(serving("zk1", "zk2"))
         #expect(lines.first?.hasPrefix("finish escalated: route 'steps.look.results.all") == true, "\(lines)")
     }
 
-    @Test func `without a branch for it, unknown is otherwise`() throws {
+    @Test func `an unknown condition without if_unknown takes otherwise`() throws {
         let text = Self.choice.replacing("- if_unknown: unclear", with: "")
             .replacing("when: steps.look.results.exists(r, r.serving)", with: "when: 1 > 2 || run.reason == 'unclear'")
             .replacing("partial", with: "unclear")

@@ -43,7 +43,7 @@ import Testing
     // No crash causes an action to be repeated, lost or misreported. The test crashes the engine at each record in
     // three ways, resumes, and compares the ledger and outcome with an undisturbed run.
     @Test(arguments: Kind.allCases)
-    func `every act happens once however the engine ends`(kind: Kind) async throws {
+    func `every action runs once wherever the engine crashes`(kind: Kind) async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let whole = Life(binding, hosts: self.fresh())
         let outcome = try await whole.run()
@@ -62,7 +62,7 @@ import Testing
     }
 
     // The same holds when the resuming engine is killed too.
-    @Test func `every act happens once when two engines end`() async throws {
+    @Test func `every action runs once when two engines crash`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let whole = Life(binding, hosts: self.fresh())
         let outcome = try await whole.run()
@@ -101,7 +101,7 @@ import Testing
         #expect(done == Set(hosts.ledger.map(\.effect)), sourceLocation: sourceLocation)
     }
 
-    @Test func `a command that never left is sent anew and costs no retry`() async throws {
+    @Test func `a command that was never sent is resent without using a retry`() async throws {
         let text = Sample.oneCommand()
         let binding = try PlanFixture.binding(text, nodes: 1)
         let first = Life(binding, fault: .crashAfter(record: 2))

@@ -36,7 +36,7 @@ import Testing
         #expect(life.hosts.ledger.map(\.summary) == ["act"])
     }
 
-    @Test func `that its trigger is over is on record, also for later versions, and the run goes on`() async throws {
+    @Test func `a resolved trigger is journaled compatibly, and the run continues`() async throws {
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let outcome = life.run()
         let gate = try await self.openGate(life)
@@ -53,7 +53,7 @@ import Testing
         #expect(try await outcome == .succeeded)
     }
 
-    @Test func `a gate that nobody answers closes by the clock`() async throws {
+    @Test func `an unanswered gate closes at its deadline`() async throws {
         let clock = ManualClock()
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
         async let outcome = life.run()
@@ -66,7 +66,7 @@ import Testing
         #expect(life.hosts.ledger.isEmpty)
     }
 
-    @Test func `a wall clock set back delays a wake, and one set forward brings it at once`() async throws {
+    @Test func `setting the clock back delays a wake, and setting it forward fires it at once`() async throws {
         let clock = ManualClock()
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: clock)
         async let outcome = life.run()
@@ -79,7 +79,7 @@ import Testing
         #expect(try await outcome == .failed)
     }
 
-    @Test func `a cancel stops what is in flight, and the run ends when the host has said so`() async throws {
+    @Test func `a cancel stops running commands, and the run ends when the host confirms`() async throws {
         let life = Life(try PlanFixture.binding(Sample.oneCommand(), nodes: 3), clock: ManualClock())
         life.hosts.hold("act")
         async let outcome = life.run()
@@ -92,7 +92,7 @@ import Testing
         #expect(ended.map(\.ending) == [.stopped])
     }
 
-    @Test func `a cancel outlives the engine that took it`() async throws {
+    @Test func `a cancel survives an engine crash`() async throws {
         let binding = try PlanFixture.binding(Sample.oneCommand(), nodes: 1)
         let first = Life(binding, clock: ManualClock(), fault: .crashAfter(record: 3))
         first.hosts.hold("act")
@@ -106,7 +106,7 @@ import Testing
         #expect(first.hosts.stops.count == 1)
     }
 
-    @Test func `an ended run takes nothing more`() async throws {
+    @Test func `a finished run accepts no more input`() async throws {
         let life = Life(try PlanFixture.binding(Sample.oneCommand(), nodes: 1))
         _ = try await life.run()
         let events = life.journal.events
@@ -116,7 +116,7 @@ import Testing
 
     // The inbox is bounded, and a request beyond its capacity is rejected immediately. The test submits more requests
     // than fit before the run takes any.
-    @Test func `who looks before the run begins sees it begun, and afterwards how it ended`() async throws {
+    @Test func `a snapshot requested early shows the started run, and a later one its outcome`() async throws {
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         async let early = life.driver.handle.snapshot()
         async let outcome = life.run()
@@ -127,13 +127,13 @@ import Testing
         #expect(await life.driver.handle.snapshot()?.outcome == .cancelled)
     }
 
-    @Test func `a run whose journal failed shows nothing, for what it took may be lost`() async throws {
+    @Test func `a run whose journal failed gives no snapshot`() async throws {
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock(), fault: .refuse(record: 1))
         await #expect(throws: MemoryJournal.Failure.self) { try await life.run() }
         #expect(await life.driver.handle.snapshot() == nil)
     }
 
-    @Test func `a full inbox refuses, and keeps what it took`() async throws {
+    @Test func `a full inbox refuses new input and keeps accepted input`() async throws {
         let room = 10_000
         let life = Life(try PlanFixture.binding(Sample.gate, nodes: 1), clock: ManualClock())
         let answers = await withTaskGroup(of: Bool?.self) { group in
@@ -158,7 +158,7 @@ import Testing
         #expect(life.journal.events.count == room + 1)
     }
 
-    @Test func `what is in doubt waits for a person, across engines`() async throws {
+    @Test func `a command in doubt waits for an operator across engine restarts`() async throws {
         let binding = try PlanFixture.binding(Sample.oneCommand("effect: changes, repeat: never"), nodes: 1)
         for happened in [true, false] {
             let first = Life(binding, fault: .crashAfter(record: 2))
@@ -174,7 +174,7 @@ import Testing
         }
     }
 
-    @Test func `a gate that was open when the engine ended is open again, with its votes`() async throws {
+    @Test func `an open gate is reopened with its votes after a restart`() async throws {
         let binding = try PlanFixture.binding(Sample.gate, nodes: 1)
         let clock = ManualClock()
         let first = Life(binding, clock: clock, fault: .refuse(record: 3))

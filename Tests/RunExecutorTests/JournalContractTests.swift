@@ -9,7 +9,7 @@ import RunVocabulary
 import Testing
 
 @Suite struct JournalContractTests {
-    @Test func `began is durable before its command is heard of on the host`() async throws {
+    @Test func `the began record is durable before the command reaches the host`() async throws {
         let life = Life(try PlanFixture.binding(Sample.everything))
         life.hosts.end("change n2", with: [.exited(status: 1)])
         #expect(try await life.run() == .succeeded)
@@ -32,7 +32,7 @@ import Testing
         #expect(first.count == 2, "'started' and the first 'began' are one append: \(first)")
     }
 
-    @Test func `effects come in the order in which the machine gave them, after the flush`() async throws {
+    @Test func `effects run in the machine's order, after the flush`() async throws {
         let life = Life(try PlanFixture.binding(Sample.everything))
         _ = try await life.run()
         let began = life.journal.events.compactMap { if case .began(let id, _) = $0 { id } else { nil } }
@@ -41,7 +41,7 @@ import Testing
         #expect(life.journal.status?.outcome == .succeeded)
     }
 
-    @Test func `the ends of commands beside each other are one append, and what follows comes after it`() async throws {
+    @Test func `the results of concurrent commands share one append, before later records`() async throws {
         let runbook = Sample.oneCommand("effect: changes, batch: { size: 3 }", step: "  - { id: rest, pause: 1s }")
         let life = Life(try PlanFixture.binding(runbook, nodes: 3), companyWindow: .seconds(3_600))
         #expect(try await life.run() == .succeeded)
@@ -52,7 +52,7 @@ import Testing
 
     // A snapshot shows nothing that a crash could lose. One command's end waits for a batch that never fills, and
     // taking a snapshot makes it durable.
-    @Test func `a look has what waits for company made durable first`() async throws {
+    @Test func `a snapshot first flushes batched records`() async throws {
         let life = Life(try PlanFixture.binding(Sample.pair(), nodes: 2), companyWindow: .seconds(3_600))
         life.hosts.hold("change n2")
         async let outcome = life.run()
@@ -68,7 +68,7 @@ import Testing
 
     // If this end were batched, it would not be reported until the other command ends, which here waits for it.
     @Test(.timeLimit(.minutes(5)))
-    func `an end that nobody could tell again waits for no company`() async throws {
+    func `a result that cannot be recovered is flushed without batching`() async throws {
         let life = Life(
             try PlanFixture.binding(Sample.pair(", repeat: never"), nodes: 2),
             companyWindow: .seconds(3_600)
@@ -83,7 +83,7 @@ import Testing
 
     // No effect is performed for a record that could not be written. The test rejects each record of a run in turn and
     // checks the ledger.
-    @Test func `a journal that cannot be written stops the run, and nothing further is done`() async throws {
+    @Test func `a journal write failure stops the run before any further effect`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let whole = Life(binding)
         _ = try await whole.run()
@@ -111,7 +111,7 @@ import Testing
         #expect(first.hosts.ledger == before)
     }
 
-    @Test func `a record that history forbids stops the run and is named`() async throws {
+    @Test func `an invalid record sequence stops the run and is named`() async throws {
         let binding = try PlanFixture.binding(Sample.everything)
         let start = Instant(milliseconds: 1)
         let life = Life(binding, history: [.started(at: start), .resumed(at: start), .started(at: start)])

@@ -40,7 +40,7 @@ import Testing
             ),
         ]
     )
-    func `a step over a thousand hosts keeps no more than its limit, in equal shares, and says what is cut`(
+    func `a step over a thousand hosts shares its output limit equally and marks truncation`(
         runbook: String
     ) async throws {
         let binding = try PlanFixture.binding(runbook, nodes: 1_000)
@@ -56,7 +56,7 @@ import Testing
         #expect(records < 2 * CommandReport.stepLimit)
     }
 
-    @Test func `few hosts keep as much as one command may, and what was cut is known to the runbook`() async throws {
+    @Test func `few hosts each get the full output limit, and the runbook sees the truncation`() async throws {
         let more = """
               - id: whole
                 choose:

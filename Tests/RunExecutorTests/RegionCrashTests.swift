@@ -82,7 +82,7 @@ import Testing
     // No crash causes an action, undo or request to be repeated or lost. The test crashes the engine at each record in
     // three ways, resumes, and compares the ledgers with an undisturbed run.
     @Test(arguments: CrashTests.Kind.allCases)
-    func `every act happens once however the engine ends`(kind: CrashTests.Kind) async throws {
+    func `every action runs once wherever the engine crashes`(kind: CrashTests.Kind) async throws {
         var binding = try PlanFixture.binding(Self.silenced, calling: ["inner.yaml": Self.callee])
         binding.requesterMayApprove = true
         let service = FakeService()
@@ -109,7 +109,7 @@ import Testing
     private static let silenced = Self.everything.replacing("effect: moves_data", with: "effect: changes")
 
     // A request that may have been sent is never resent automatically.
-    @Test func `a request without a key is in doubt after a crash, and waits for a person`() async throws {
+    @Test func `a request without a key is in doubt after a crash, and waits for an operator`() async throws {
         let text =
             Self.head + """
                   - id: ask
@@ -152,7 +152,7 @@ import Testing
             """
 
     // A secret reaches its recipient and is never persisted.
-    @Test func `a secret is sent, and stands in no record, no effect and no binding`() async throws {
+    @Test func `a secret is sent, but appears in no record, effect or binding`() async throws {
         let secret = "open-sesame-4711"
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
         let service = FakeService()
@@ -172,7 +172,7 @@ import Testing
     }
 
     // A server's response is masked like a command's output.
-    @Test func `a secret that an answer to a probe shows stands in no record`() async throws {
+    @Test func `a secret in a probe response appears in no record`() async throws {
         let secret = "open-sesame-4711"
         let look = "  - id: look\n    probe: { targets: nodes, tcp: { port: app } }\n"
         let binding = try PlanFixture.binding(Self.withSecrets + look, secrets: ["token": .environment("TOKEN")])
@@ -185,7 +185,7 @@ import Testing
         #expect(!life.witness.effects.contains { "\($0)".contains(secret) })
     }
 
-    @Test func `an act whose secret is not known is not sent`() async throws {
+    @Test func `an action whose secret is missing is not sent`() async throws {
         let binding = try PlanFixture.binding(Self.withSecrets, secrets: ["token": .environment("TOKEN")])
         let service = FakeService()
         let life = Life(binding, service: service)

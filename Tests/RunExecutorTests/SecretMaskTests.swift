@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test(arguments: Self.forms)
-    func `a secret is taken out in each form, also where pieces of output cut it`(form: String) {
+    func `a secret is masked in every encoding, even across output chunks`(form: String) {
         let text = "before \(form), \(form)after"
         #expect(self.mask.mask(text) == "before <secret>, <secret>after")
         let bytes = Array(text.utf8)
@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test(arguments: 0..<6)
-    func `base64 of a text around a secret shows nothing of it but at its ends`(before: Int) {
+    func `a secret inside base64 text is masked except at its edges`(before: Int) {
         let text = String(repeating: "x", count: before) + Self.secret + "\n"
         let encoded = Data(text.utf8).base64EncodedString()
         let masked = self.mask.mask(encoded)
@@ -48,7 +48,7 @@ import Testing
         #expect(left.reduce(0, +) <= encoded.count - (Self.secret.utf8.count - 4) / 3 * 4)
     }
 
-    @Test func `half a secret beside a place where something was left out goes, too`() {
+    @Test func `a partial secret next to a truncation gap is masked`() {
         let (half, rest) = (Self.secret.prefix(12), Self.secret.suffix(9))
         #expect(
             self.mask.maskCut("a \(half)\(CommandReport.gap)\(rest) z") == "a <secret>\(CommandReport.gap)<secret> z"
@@ -56,7 +56,7 @@ import Testing
         #expect(self.mask.maskCut("a \(CommandReport.gap) z") == "a \(CommandReport.gap) z")
     }
 
-    @Test func `answers to probes are looked through whatever shape they have`() {
+    @Test func `probe results of any shape are masked`() {
         let secret = Self.secret
         let book = RunSecrets(["token": Secret(secret)])
         let long = String(repeating: "x", count: 2_000)
@@ -82,13 +82,13 @@ import Testing
     }
 
     @Test(arguments: [#"open\"sés/ame"#, #"open\"s\u00e9s/ame"#, #"open\"s\u00e9s\/ame"#])
-    func `a secret is known as JSON spells it`(body: String) {
+    func `a JSON-escaped secret is masked`(body: String) {
         let book = RunSecrets(["token": Secret(#"open"sés/ame"#)])
         let masked = book.mask([ProbeReport(target: nil, facts: ["body": .string(body)])])
         #expect(masked.first?.facts == ["body": .string("<secret>")])
     }
 
-    @Test func `the same goes for output that comes in pieces`() {
+    @Test func `a partial secret next to a gap is masked in streamed output too`() {
         let (half, rest) = (Self.secret.prefix(12), Self.secret.suffix(9))
         let stream = StreamMask(self.mask)
         let pieces = ["a \(half)", CommandReport.gap, "\(rest) z", CommandReport.gap, "end"]
@@ -96,7 +96,7 @@ import Testing
         #expect(shown == "a <secret>\(CommandReport.gap)<secret> z\(CommandReport.gap)end")
     }
 
-    @Test func `what merely begins like a secret is shown in the end`() {
+    @Test func `output that only starts like a secret is eventually shown`() {
         let stream = StreamMask(self.mask)
         #expect(stream.pass("see s3cr", isError: false) == "see ")
         #expect(stream.pass("err", isError: true) == "err")
@@ -106,7 +106,7 @@ import Testing
         #expect(self.mask.mask("abc") == "abc")
     }
 
-    @Test func `half a secret at the end of an answer that was cut is taken out`() {
+    @Test func `a partial secret at the end of a truncated response is masked`() {
         let book = RunSecrets(["token": Secret(Self.secret)])
         let report = CommandReport(
             .exited(status: 200),

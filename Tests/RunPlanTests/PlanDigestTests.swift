@@ -6,7 +6,7 @@ import RunVocabulary
 import Testing
 
 @Suite struct PlanDigestTests {
-    @Test func `a plan comes back from JSON as it was, with its digest`() throws {
+    @Test func `a plan and its digest round-trip through JSON`() throws {
         let plan = try plan(of: everything)
         let json = try JSONEncoding.encode(plan)
         let read = try JSONDecoding.decode(Plan.self, from: try JSON(parsing: json.canonicalBytes))
@@ -15,7 +15,7 @@ import Testing
         #expect(plan.digest.hasPrefix("sha256:"))
     }
 
-    @Test func `a binding comes back from JSON as it was, with its digest`() throws {
+    @Test func `a binding and its digest round-trip through JSON`() throws {
         var node = Node(name: "zk1", host: "10.0.0.1", roles: ["zookeeper"])
         node.ports = ["client": 2181]
         node.monitor = .zookeeper(ask: [.srvr])
@@ -46,7 +46,7 @@ import Testing
         #expect(try binding.canonicalBytes(withPlan: planBytes) == JSONEncoding.encode(binding).canonicalBytes)
     }
 
-    @Test func `a digest does not depend on where the file lies`() throws {
+    @Test func `a digest does not depend on the file's path`() throws {
         #expect(try plan(of: everything, path: "a.yaml").digest == plan(of: everything, path: "b/c.yaml").digest)
     }
 
@@ -72,13 +72,13 @@ import Testing
             ("outcome: escalated", "outcome: failed"), ("pause: 1s", "pause: 2s"), ("${{ run.step }}", "${{ run.id }}"),
         ]
     )
-    func `a digest changes with what it means`(before: String, after: String) throws {
+    func `a digest changes when the plan's meaning changes`(before: String, after: String) throws {
         let changed = everything.replacing(before, with: after, maxReplacements: 1)
         try #require(changed != everything)
         #expect(try plan(of: changed).digest != plan(of: everything).digest)
     }
 
-    @Test func `a binding's digest changes with the parameters, the nodes and the one who asked`() throws {
+    @Test func `a binding's digest changes with the parameters, the nodes and the requester`() throws {
         let plan = try plan(of: everything)
         func digest(folder: String = "a", host: String = "h", by person: PersonName = "ada") -> String {
             let inventory = Inventory(

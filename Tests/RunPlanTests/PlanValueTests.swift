@@ -7,13 +7,13 @@ import RunVocabulary
 import Testing
 
 @Suite struct PlanValueTests {
-    @Test func `a share of the targets is rounded down`() {
+    @Test func `a percentage of the targets is rounded down`() {
         #expect(TargetCount.percent(25).resolved(of: 7) == 1)
         #expect(TargetCount.percent(100).resolved(of: 7) == 7)
         #expect(TargetCount.number(9).resolved(of: 7) == 9)
     }
 
-    @Test func `waits double up to their longest, and stay there`() {
+    @Test func `retry delays double up to their maximum`() {
         let retry = Retry(attempts: 100, backoff: .exponential, initial: .seconds(2), max: .seconds(30), jitter: false)
         #expect(
             [2, 3, 4, 5, 6, 7, 100].map { retry.wait(before: $0) } == [2, 4, 8, 16, 30, 30, 30].map { .seconds($0) }
@@ -27,16 +27,16 @@ import Testing
     }
 
     @Test(arguments: ["role:sre", "person:ada", "role:a:b"])
-    func `an approver's text comes back`(text: String) {
+    func `an approver round-trips through text`(text: String) {
         #expect(Approver(text: text)?.text == text)
     }
 
     @Test(arguments: ["", "ada", "role:", "Role:sre", ":x"])
-    func `anything else is no approver`(text: String) {
+    func `an invalid approver is refused`(text: String) {
         #expect(Approver(text: text) == nil)
     }
 
-    @Test func `a node's own command wins over the one for all`() {
+    @Test func `a node's own command overrides the default`() {
         var node = Node(name: "zk1", host: "h", roles: [])
         let all = Service(name: "zookeeper", commands: ["start": ["systemctl", "start", "zookeeper"]])
         let inventory = Inventory(clusterName: "", clusterID: "", nodes: [], services: [all])
@@ -47,7 +47,7 @@ import Testing
         #expect(inventory.command(of: "zookeeper", .start, on: node) == ["zkServer.sh", "start"])
     }
 
-    @Test func `a skipped step leads where success leads, and doubt without a route fails`() {
+    @Test func `a skipped step follows the success route, and in doubt without a route fails`() {
         var routes = Routes(succeeded: .state(1), otherwise: .state(2))
         #expect(routes.destination(of: .skipped) == .state(1))
         #expect(routes.destination(of: .inDoubt) == .fail)
@@ -80,7 +80,7 @@ import Testing
         #expect(try self.evaluate("best(results).n", ["results": results]) == .string("c"))
     }
 
-    @Test func `of none, and of two alike, none is the best`() {
+    @Test func `best fails for an empty list and for a tie`() {
         let tied = CELValue.list([self.result(.int(4), .int(2), "a"), self.result(.int(4), .int(2), "b")])
         for results in [tied, .list([]), .list([self.result(.unknown(CELUnknown("down")), .int(7), "d")])] {
             #expect(throws: CELEvaluationError.self) { try self.evaluate("best(results).n", ["results": results]) }

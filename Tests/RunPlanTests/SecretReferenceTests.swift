@@ -10,18 +10,18 @@ import Testing
         ("${TOKEN}", SecretReference.environment("TOKEN")), ("${file:/etc/token}", .file("/etc/token")),
         ("${file:a b}", .file("a b")),
     ])
-    func `a place of a secret is read and written alike`(text: String, reference: SecretReference) throws {
+    func `a secret reference round-trips through text`(text: String, reference: SecretReference) throws {
         #expect(SecretReference(text: text) == reference)
         #expect(reference.text == text)
         #expect(try JSONDecoding.decode(SecretReference.self, from: try JSONEncoding.encode(reference)) == reference)
     }
 
     @Test(arguments: ["sesame", "${}", "${file:}", "${TO KEN}", "$TOKEN", "${TOKEN", "a${TOKEN}"])
-    func `what may be the secret itself is no place`(text: String) {
+    func `a text that may be the secret itself is not a reference`(text: String) {
         #expect(SecretReference(text: text) == nil)
     }
 
-    @Test func `a binding says where its secrets are, and another place is another digest`() throws {
+    @Test func `a binding shows its secret references, and its digest covers them`() throws {
         func binding(_ reference: SecretReference?) -> RunBinding {
             RunBinding(
                 run: "r1",

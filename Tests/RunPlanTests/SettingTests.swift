@@ -43,13 +43,13 @@ import Testing
         plan.allSettings.map { "\($0.runbook).\($0.setting.name)=\($0.setting.value.text)" }
     }
 
-    @Test func `what is given replaces the default, in called runbooks too`() {
+    @Test func `a given value replaces the default, in called runbooks too`() {
         var plan = Self.plan()
         #expect(plan.settle(["most": "7"]) == [])
         #expect(self.values(plan) == ["mend.settle_time=2m", "mend.most=7", "other.most=7"])
     }
 
-    @Test func `a value of the wrong kind is told for each runbook, and changes nothing`() {
+    @Test func `a value of the wrong type is reported for each runbook, and changes nothing`() {
         var plan = Self.plan()
         let misfits = plan.settle(["most": "many", "settle_time": "5m", "strange": "x"])
         #expect(misfits.map(\.runbook) == ["mend", "other"])
@@ -57,7 +57,7 @@ import Testing
         #expect(self.values(plan) == ["mend.settle_time=5m", "mend.most=3", "other.most=1"])
     }
 
-    @Test func `another value is another plan, and the same value the same`() {
+    @Test func `a plan's digest depends on its setting values`() {
         let plan = Self.plan()
         var other = plan
         _ = other.settle(["most": "4"])
@@ -78,7 +78,7 @@ import Testing
         #expect(self.values(changed).contains("mend.new=true"))
     }
 
-    @Test func `a world that nobody configured has the clusters that the plan names`() {
+    @Test func `a synthetic inventory has the clusters that the plan names`() {
         var plan = Self.plan()
         let inventory = Inventory(clusterName: "test", clusterID: "", nodes: [], services: [])
         #expect(inventory.pretendingClusters(of: plan).clusters == nil)

@@ -15,12 +15,12 @@ import Testing
         return all.filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }.sorted()
     }()
 
-    @Test func `there are some`() {
+    @Test func `shipped runbooks are found`() {
         #expect(!Self.names.isEmpty)
     }
 
     @Test(arguments: Self.names)
-    func `a runbook that is shipped has nothing wrong, and its plan survives JSON`(name: String) throws {
+    func `a shipped runbook has no diagnostics, and its plan round-trips through JSON`(name: String) throws {
         let text = try String(contentsOf: Self.folder.appending(path: name), encoding: .utf8)
         let plan = try plan(of: text, path: name)
         #expect(plan.runbook == name.dropLast(".yaml".count))

@@ -21,7 +21,7 @@ import Testing
         return try ChangedReplay(recording, with: plan, parameters: [:])
     }
 
-    @Test func `the same runbook never parts, also not after a crash at any record`() async throws {
+    @Test func `an unchanged runbook never diverges, even after a crash at any record`() async throws {
         let plan = try Recorded.plan(Recorded.everything)
         let count = try await Recorded.run(Recorded.everything).events.count
         for record in 0...count {
@@ -42,7 +42,7 @@ import Testing
     }
 
     // The divergence is reported with both decisions, and the replay continues with the recorded responses.
-    @Test func `a pause that is taken out parts there, and all else is answered from the record`() async throws {
+    @Test func `a removed pause diverges there, and the rest is answered from the journal`() async throws {
         let replay = try await self.replay(exchanging: "pause: 5s", for: "pause: 1s")
         let parting = try #require(replay.parting)
         #expect(parting.recorded.isEmpty)
@@ -51,7 +51,7 @@ import Testing
         #expect(replay.outcome == .succeeded, "\(replay.text())")
     }
 
-    @Test func `a notice with other words parts at its step, whose lines are named`() async throws {
+    @Test func `a reworded notice diverges at its step, whose lines are named`() async throws {
         let replay = try await self.replay(exchanging: "message: done", for: "message: all is done")
         let parting = try #require(replay.parting)
         #expect(parting.recorded.first?.text == "notifies oncall: done")
@@ -62,7 +62,7 @@ import Testing
     }
 
     // Nothing is invented. There is no evidence for a command that was never sent, or for a probe after such a command.
-    @Test func `a command that the run never sent is a gap, and there it stops`() async throws {
+    @Test func `a command that the run never sent is a gap that stops the replay`() async throws {
         let replay = try await self.replay(exchanging: "command: [local, act]", for: "command: [local, deed]")
         let gap = try #require(replay.gaps.first)
         #expect(gap.wanted == "the result of local deed to this machine", "\(gap.wanted)")
@@ -76,7 +76,7 @@ import Testing
         )
     }
 
-    @Test func `what was seen after a command is no evidence for a run that leaves the command out`() async throws {
+    @Test func `observations after a command are not used for a run that omits the command`() async throws {
         let step = """
               - id: each
                 for_each: { as: node, in: nodes, serial: 2 }
@@ -93,7 +93,7 @@ import Testing
         #expect(gap.reason == "the recorded run did this only after other commands had been sent", "\(replay.text())")
     }
 
-    @Test func `steps in another order part at the first of them`() async throws {
+    @Test func `reordered steps diverge at the first of them`() async throws {
         let text = try Recorded.changed(Recorded.everything, "- id: rest", "- id: breath")
         let recording = try await Recorded.run(Recorded.everything)
         let replay = try ChangedReplay(recording, with: Recorded.plan(text), parameters: [:])
@@ -104,7 +104,7 @@ import Testing
     }
 
     // A command that timed out is no evidence for its result with a longer timeout.
-    @Test func `a time limit that was reached parts from one that is longer`() async throws {
+    @Test func `raising a timeout that was reached causes a divergence`() async throws {
         let hosts = FakeHosts()
         hosts.end("local act", with: [.timedOut])
         let steps = "run: { local: true, command: [local, act], effect: changes }\n    timeout: 1m"
@@ -118,7 +118,7 @@ import Testing
         #expect(replay.gaps.first?.step == "here", "\(replay.text())")
     }
 
-    @Test func `a gate that nobody was asked at is a gap`() async throws {
+    @Test func `a gate that the recorded run did not open is a gap`() async throws {
         let gate = """
               - id: allow
                 approve: { message: May we?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -131,7 +131,7 @@ import Testing
     }
 
     // The replay does not assume that approvers stay silent for longer than the recorded gate was open.
-    @Test func `a gate that is open for longer than it was is a gap from then on`() async throws {
+    @Test func `a gate that stays open longer than recorded is a gap`() async throws {
         let gate = """
             runbook: asking
             title: A question
@@ -150,13 +150,13 @@ import Testing
         #expect(shorter.gaps.isEmpty && shorter.outcome == .failed, "\(shorter.text())")
     }
 
-    @Test func `a notice to a channel that was not told is taken for delivered, and it is said so`() async throws {
+    @Test func `a notice to a new channel is assumed delivered, and the assumption is listed`() async throws {
         let replay = try await self.replay(exchanging: "channels: [oncall]", for: "channels: [oncall, others]")
         #expect(replay.outcome == .succeeded, "\(replay.text())")
         #expect(replay.assumptions == ["a notification to 'others' is delivered (the recorded run sent none)"])
     }
 
-    @Test func `what is printed for programs names the parting and the gaps`() async throws {
+    @Test func `the JSON output has the divergence and the gaps`() async throws {
         let replay = try await self.replay(exchanging: "command: [local, act]", for: "command: [local, deed]")
         let json = replay.json
         #expect(json["same"]?.boolValue == false)
@@ -166,7 +166,7 @@ import Testing
     }
 
     @Test(arguments: ["stdin: other", "directory: /tmp", "env: { A: b }"])
-    func `a command in another setting is another command`(setting: String) async throws {
+    func `a command with another execution context is a different command`(setting: String) async throws {
         let replay = try await self.replay(
             exchanging: "command: [local, act]",
             for: "command: [local, act], \(setting)"

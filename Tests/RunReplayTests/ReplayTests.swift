@@ -13,7 +13,7 @@ import Testing
 @Suite struct ReplayTests {
     // Replay reaches the same decisions as the live run. The test uses the executor's journals of complete runs, runs
     // resumed after a crash at every record, and cancelled runs.
-    @Test func `a recorded run is decided again as it was, record for record`() async throws {
+    @Test func `a replay makes the same decisions at every record`() async throws {
         let recording = try await Recorded.run(Recorded.everything)
         let replay = Replay(recording)
         #expect(replay.isSame, "\(replay.verdict)")
@@ -25,7 +25,7 @@ import Testing
         #expect(replay.text().contains("→ sends start app to n2"), "\(replay.text())")
     }
 
-    @Test func `a run that was taken up after a crash at any record is decided again as it was`() async throws {
+    @Test func `a run resumed after a crash at any record replays identically`() async throws {
         let count = try await Recorded.run(Recorded.everything).events.count
         for record in 1...count {
             let recording = try await Recorded.run(Recorded.everything, crashAfter: record)
@@ -34,7 +34,7 @@ import Testing
         }
     }
 
-    @Test func `a run that is still going on says so, and is the same so far`() async throws {
+    @Test func `an unfinished run is reported as such, and matches so far`() async throws {
         var recording = try await Recorded.run(Recorded.everything)
         recording.events = Array(recording.events.prefix(5))
         recording.outcome = nil
@@ -46,7 +46,7 @@ import Testing
 
     // A record that does not follow from the decisions is reported. The test removes or replaces each record that
     // answers a request.
-    @Test func `a record that is missing is found at the next one`() async throws {
+    @Test func `a missing record is detected at the next one`() async throws {
         let whole = try await Recorded.run(Recorded.everything)
         for index in whole.events.indices.dropLast() {
             var recording = whole
@@ -57,7 +57,7 @@ import Testing
         }
     }
 
-    @Test func `an answer that was another leads to other decisions, and the record is named`() async throws {
+    @Test func `a changed response leads to different decisions, and the record is named`() async throws {
         var recording = try await Recorded.run(Recorded.everything)
         let index = try #require(recording.events.firstIndex { if case .ended = $0 { true } else { false } })
         guard case .ended(let effect, _, let at) = recording.events[index] else {
@@ -69,13 +69,13 @@ import Testing
         #expect(replay.verdict.contains("a different decision at record \(index + 2)"), "\(replay.verdict)")
     }
 
-    @Test func `an outcome that the list of runs has otherwise is a difference`() async throws {
+    @Test func `a stored outcome that differs from the replay's is a difference`() async throws {
         var recording = try await Recorded.run(Recorded.everything)
         recording.outcome = "failed"
         #expect(Replay(recording).verdict.contains("the recorded outcome is failed, but the replay's is succeeded"))
     }
 
-    @Test func `what is printed for programs has every record with its body and its decisions`() async throws {
+    @Test func `the JSON output has every record with its body and its decisions`() async throws {
         let recording = try await Recorded.run(Recorded.everything)
         let json = Replay(recording).json
         let steps = try #require(json["steps"]?.arrayValue)

@@ -26,7 +26,7 @@ import Testing
             timeout: 1m
         """
 
-    @Test func `harm that comes out after the run has ended is its harm`() throws {
+    @Test func `harm that appears after the run has ended is attributed to it`() throws {
         let result = try Self.rehearse(
             Self.hasty,
             """
@@ -66,7 +66,7 @@ import Testing
         #expect(statistics.paths.first?.ending == "succeeded, with an outage left")
     }
 
-    @Test func `a recovery is counted from the first fault until everybody is served`() throws {
+    @Test func `recovery time runs from the first fault until all clients are served`() throws {
         let result = try Self.rehearse(
             """
             runbook: start
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test(arguments: [(2, 0), (3, 1)])
-    func `to wipe every broker is to lose what they had`(brokers: Int, harms: Int) throws {
+    func `wiping every broker loses their data`(brokers: Int, harms: Int) throws {
         let result = try Self.rehearse(
             """
             runbook: wipe
@@ -137,14 +137,14 @@ import Testing
         )
     }
 
-    @Test func `two runs take as long as each of them`() throws {
+    @Test func `the duration of two runs excludes the time between them`() throws {
         let result = try Self.rehearse()
         #expect(result.runs.count == 2 && result.isWell, "\(result.text)")
         #expect(try #require(result.duration) < .minutes(5), "\(result.verdict)")
         #expect(result.verdict.hasPrefix("2 runs: succeeded after 3m"), "\(result.verdict)")
     }
 
-    @Test func `a first run that fails is not made good by the second`() throws {
+    @Test func `a successful second run does not hide a failed first run`() throws {
         let result = try Self.rehearse("commands: [{ on: kafka1, fails: 1 }]")
         #expect(result.outcome == .succeeded && result.runs.count > 1, "\(result.text)")
         #expect(!result.isWell && result.verdict.contains(" runs: failed after "), "\(result.verdict)")

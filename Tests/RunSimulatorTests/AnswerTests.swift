@@ -41,14 +41,17 @@ import Testing
         (["lock"], false), (["lock", "take"], false), (["/opt/unlock", "held"], false),
         (["sudo", "lock", "held"], false),
     ])
-    func `a command is known by its first words, with or without its folder`(command: [String], isKnown: Bool) throws {
+    func `a command is matched by its first arguments, with or without its directory`(
+        command: [String],
+        isKnown: Bool
+    ) throws {
         let world = try Self.world("  - { ssh: [lock, held], stdout: mine }")
         let facts = world.facts(of: "host1", asking: .ssh(command))
         #expect(facts["stdout"] == (isKnown ? .string("mine") : nil))
         #expect(facts["answered"] == (isKnown ? .bool(true) : nil))
     }
 
-    @Test func `an answer of one node is none of another, and a cut wire carries none`() throws {
+    @Test func `an answer applies only to its node, and not across a network cut`() throws {
         var world = try Self.world("  - { ssh: look, on: host1 }")
         #expect(world.facts(of: "host1", asking: .ssh(["look"]))["exit_status"] == .int(0))
         #expect(world.facts(of: "host2", asking: .ssh(["look"]))["exit_status"] == nil)
@@ -57,13 +60,13 @@ import Testing
         #expect(world.facts(of: "host1", asking: .ssh(["look"])) == ["problem": .string("timed out")])
     }
 
-    @Test func `a silent program lets the probe run out`() throws {
+    @Test func `an unresponsive program makes the probe time out`() throws {
         let world = try Self.world("  - { ssh: look, silent: true }")
         #expect(world.isSilent("host1", to: .ssh(["look"])))
         #expect(!world.isSilent("host1", to: .ssh(["other"])))
     }
 
-    @Test func `an address is answered by path or whole, and by the engine's own look too`() throws {
+    @Test func `an HTTP answer matches by path or full URL, also for the engine's own probe`() throws {
         let world = try Self.world(
             """
               - { http: /health, status: 503, body: busy }
@@ -83,7 +86,7 @@ import Testing
         #expect(unscripted["answered"] == .bool(true) && unscripted["status"] == nil)
     }
 
-    @Test func `certificates, queries, names and attributes are what the scenario says`() throws {
+    @Test func `TLS, Prometheus, DNS and JMX results come from the scenario`() throws {
         let world = try Self.world(
             """
               - { tls: 9093, days_left: 3, names: [a.example] }
@@ -144,7 +147,7 @@ import Testing
         #expect(world.facts(of: "host2", asking: attribute("a:b=c", "State", nil))["text"] == nil)
     }
 
-    @Test func `a rehearsal goes by what metrics are said to be`() throws {
+    @Test func `a simulation uses the scripted metric values`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: measuring
@@ -184,7 +187,7 @@ import Testing
         #expect(try outcome("silent: true") == .escalated)
     }
 
-    @Test func `a broker says what it is told to, if it is asked and runs`() throws {
+    @Test func `a running broker returns its scripted facts when they are requested`() throws {
         var world = try Self.world("  - { kafka: { lag_seconds: 90, offline: 7 }, on: kafka1 }")
         let asked = world.facts(of: "kafka1", asking: .kafka([.metadata, .replication, .lag]))
         #expect(asked["lag_seconds"] == .int(90) && asked["offline"] == .int(7))
@@ -195,7 +198,7 @@ import Testing
         #expect(world.facts(of: "kafka1", asking: .kafka([.lag]))["lag_seconds"] == nil)
     }
 
-    @Test func `an answer that no step asks for is a slip of the pen`() throws {
+    @Test func `an answer that no step requests is reported as a likely typo`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: asking
@@ -228,7 +231,7 @@ import Testing
         #expect(try codes("{ ssh: can-raech }").help == ["did you mean 'ssh: can-reach'?"])
     }
 
-    @Test func `an answer by path belongs to a request with a whole address, and another path to none`() throws {
+    @Test func `an answer's path matches a request's full URL, and another path does not`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: asking

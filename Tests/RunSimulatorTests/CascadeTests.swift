@@ -42,13 +42,13 @@ import Testing
         #expect(result.commands == ["kafka1: start kafka", "kafka2: start kafka"])
     }
 
-    @Test func `brokers that cannot be seen are left alone`() throws {
+    @Test func `unreachable brokers are left alone`() throws {
         let result = try Self.rehearse("timeline: [{ at: 1m, cut: [kafka1, kafka2, kafka3] }]")
         #expect(result.outcome == .escalated)
         #expect(result.path == ["look", "who_is_down", "cannot_tell", "stop_unseen"])
     }
 
-    @Test func `a further broker that falls while one waits hands over`() throws {
+    @Test func `another broker failure during the wait escalates`() throws {
         let result = try Self.rehearse(
             "timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 130s, kill: kafka4 }]"
         )
@@ -57,7 +57,7 @@ import Testing
         #expect(result.path.suffix(2) == ["hand_over", "give_up"])
     }
 
-    @Test func `brokers that come back by themselves are not touched`() throws {
+    @Test func `brokers that recover on their own are left alone`() throws {
         let result = try Self.rehearse(
             """
             timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3] }, { at: 122s, start: [kafka1, kafka2, kafka3] }]
@@ -84,7 +84,7 @@ import Testing
         #expect(try result.entry(.notice, "Stopped at recover_brokers").text.contains("No space left on device"))
     }
 
-    @Test func `a cluster of which every broker fell is recovered too`() throws {
+    @Test func `a cluster in which every broker failed is recovered too`() throws {
         let result = try Self.rehearse("timeline: [{ at: 1m, kill: [kafka1, kafka2, kafka3, kafka4, kafka5] }]")
         #expect(result.outcome == .succeeded)
         #expect(result.commands.count == 5)

@@ -6,13 +6,13 @@ import RunVocabulary
 import Testing
 
 @Suite struct ChanceTests {
-    @Test func `the generator gives the numbers of its definition`() {
+    @Test func `the generator matches its reference output`() {
         var generator = SplitMix64(seed: 1_234_567)
         let numbers = (0..<3).map { _ in generator.next() }
         #expect(numbers == [6_457_827_717_110_365_317, 3_203_168_211_198_807_973, 9_817_491_932_198_370_423])
     }
 
-    @Test func `numbers that are passed over are those that would have been drawn`() {
+    @Test func `skipping numbers equals drawing them`() {
         var (drawing, skipping) = (SplitMix64(seed: 5), SplitMix64(seed: 5))
         for _ in 0..<1_000 {
             _ = drawing.next()
@@ -22,7 +22,7 @@ import Testing
         #expect(drawing.next() == skipping.next())
     }
 
-    @Test func `what is taken out of a queue leaves the others in their order`() {
+    @Test func `removing events keeps the order of the others`() {
         var queue = EventQueue<Int>()
         var generator = SplitMix64(seed: 10)
         var expected: [(moment: Int64, number: Int)] = []
@@ -43,7 +43,7 @@ import Testing
         #expect(taken == expected.map(\.number))
     }
 
-    @Test func `a length is drawn from all of its range and from nothing else`() {
+    @Test func `durations are drawn from exactly their range`() {
         var generator = SplitMix64(seed: 3)
         let range = Milliseconds(5)...Milliseconds(8)
         let drawn = (0..<1_000).map { _ in generator.length(in: range).count }
@@ -53,7 +53,7 @@ import Testing
         #expect(generator == before)
     }
 
-    @Test func `half of the lengths lie below p50 and five of a hundred above p95`() throws {
+    @Test func `drawn durations match their p50 and p95`() throws {
         let scenario = try Rehearsing.scenario(
             text: """
                 scenario: slow
@@ -80,7 +80,7 @@ import Testing
 
     // Probabilistic events occur at about their rate, and the same random seed always gives the same result. In two
     // hundred simulations, a broker may die, its start may fail, and the approver may not respond.
-    @Test func `faults, mishaps and answers have their chances`() throws {
+    @Test func `faults, command overrides and answers follow their probabilities`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: heal
@@ -120,7 +120,7 @@ import Testing
         #expect((answered / 10...answered * 3 / 10).contains(failed), "\(failed) of \(answered)")
     }
 
-    @Test func `events come by moment, and within a moment in the order they were put in`() {
+    @Test func `events are ordered by time, then by insertion`() {
         var queue = EventQueue<Int>()
         var generator = SplitMix64(seed: 9)
         var expected: [(moment: Int64, number: Int)] = []

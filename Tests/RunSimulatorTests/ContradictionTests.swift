@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test func `data that is lost reaches nowhere`() {
+    @Test func `lost data with a position is a contradiction`() {
         let text = """
             scenario: lost
             cluster:
@@ -30,7 +30,7 @@ import Testing
         )
     }
 
-    @Test func `somebody must vote`() {
+    @Test func `an ensemble needs a voter`() {
         let text = """
             scenario: observers
             cluster: { zookeeper: { zk1: { observer: true }, zk2: { observer: true } } }
@@ -42,7 +42,7 @@ import Testing
         )
     }
 
-    @Test func `what undoes one another does not happen at one moment`() {
+    @Test func `opposite events cannot happen at the same time`() {
         let text = """
             scenario: both
             cluster: { brokers: 3 }
@@ -60,7 +60,7 @@ import Testing
         )
     }
 
-    @Test func `what would happen after the end is said to be too late`() {
+    @Test func `an event after the end of the simulation is reported`() {
         let text = """
             scenario: late
             cluster: { brokers: 3 }
@@ -72,7 +72,7 @@ import Testing
         )
     }
 
-    @Test func `a watch beside a moment to start at is said to start nothing`() {
+    @Test func `watch together with a start time is reported as ineffective`() {
         let text = """
             scenario: by_hand
             cluster: { brokers: 3 }

@@ -44,7 +44,7 @@ import Testing
         """
     }
 
-    @Test func `empty members that start first cut the survivor back, and everything looks well`() throws {
+    @Test func `empty members that start first truncate the survivor, and the run still succeeds`() throws {
         let scenario = try Rehearsing.scenario(text: Self.survivor(epoch: 1))
         let result = try Rehearsing.run(Rehearsing.plan(text: Self.naive), in: scenario)
         #expect(result.outcome == .succeeded)

@@ -29,7 +29,7 @@ import Testing
         #expect(result.path.last == "done")
     }
 
-    @Test func `a roll restarts every member once, and the leader last`() throws {
+    @Test func `a rolling restart restarts every member once, and the leader last`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("rolling_restart_zookeeper"),
             in: Rehearsing.scenario("roll")
@@ -46,7 +46,7 @@ import Testing
         #expect(!elections.isEmpty)
     }
 
-    @Test func `a roll ends at the first member that does not come back`() throws {
+    @Test func `a rolling restart ends at the first member that does not come back`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("rolling_restart_zookeeper"),
             in: Rehearsing.scenario("roll_member_stays_down")

@@ -56,7 +56,7 @@ import Testing
         #expect(gates == ["may_they_go", "may_we_begin", "may_producers_stop"])
     }
 
-    @Test func `producers go on where they were when the last records do not arrive`() throws {
+    @Test func `producers stay where they were if the last records do not arrive`() throws {
         let result = try Self.rehearse("failback_does_not_drain")
         #expect(result.outcome == .escalated)
         #expect(result.commands.last == "control1: /opt/failover/unfence us-west-2")
@@ -89,13 +89,13 @@ import Testing
         ("{ ssh: [is-fenced, us-west-2], from: 5h20m, silent: true }", "go_back"),
         ("{ ssh: mirroring-stopped, exit_status: 1 }", "go_back"),
     ])
-    func `whatever is in doubt keeps the primary from taking writes`(answer: String, step: String) throws {
+    func `any uncertainty keeps the primary from taking writes`(answer: String, step: String) throws {
         let result = try Self.rehearse(adding: answer)
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(!result.commands.contains { $0.contains("/promote ") || $0.contains("unfence us-east-1") })
     }
 
-    @Test func `nothing is begun without the people who must agree`() throws {
+    @Test func `nothing starts without the required approvals`() throws {
         let text = try Rehearsing.text("examples/scenarios/failback.yaml")
         for person in ["ada: { roles: [sre, on_call]", "edsger: { roles: [eng_vp]", "grace: { roles: [cto]"] {
             let silent = text.replacing("\(person), answer: grant", with: "\(person), answer: never")

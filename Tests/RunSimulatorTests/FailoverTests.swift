@@ -31,7 +31,7 @@ import Testing
         try Rehearsing.run(Rehearsing.plan("multi_dc_failover"), in: Rehearsing.scenario(scenario))
     }
 
-    @Test func `less than five minutes are watched, and nothing is done`() throws {
+    @Test func `an outage of under five minutes is only watched`() throws {
         let result = try Self.rehearse("failover_short_partition")
         #expect(result.outcome == .notNeeded)
         #expect(result.path.dropLast(2).suffix(3) == ["watch", "tell_return", "it_came_back"])
@@ -39,14 +39,14 @@ import Testing
         #expect(try result.entry(.notice, "us-east-1 is reachable again. No action taken").step == "tell_return")
     }
 
-    @Test func `after five minutes whoever is on call is asked, and the secondary takes over`() throws {
+    @Test func `after five minutes the on-call engineer approves, and the secondary takes over`() throws {
         let result = try Self.rehearse("failover_isolated")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)
         try Self.expectNothingBeforeApproval(in: result, at: "ask_on_call", by: "ada")
     }
 
-    @Test func `where records would be lost the CTO is asked, and nobody else`() throws {
+    @Test func `only the CTO is asked if records would be lost`() throws {
         let result = try Self.rehearse("failover_data_loss")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([100]) + Self.conclusion)
@@ -54,14 +54,14 @@ import Testing
         try Self.expectNothingBeforeApproval(in: result, at: "ask_cto", by: "grace")
     }
 
-    @Test func `where consumers are far behind the VP is asked, and they are moved in shares`() throws {
+    @Test func `the VP is asked if consumers lag far behind, and they are moved in stages`() throws {
         let result = try Self.rehearse("failover_consumer_lag")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == Self.takeover + Self.switching([10, 50, 100]) + Self.conclusion)
         try Self.expectNothingBeforeApproval(in: result, at: "ask_eng_vp", by: "edsger")
     }
 
-    @Test func `where nobody answers other automation is held and goes on, and nothing else is done`() throws {
+    @Test func `without an approval other automation is paused and resumed, and nothing else runs`() throws {
         let result = try Self.rehearse("failover_refused")
         #expect(result.outcome == .escalated)
         #expect(
@@ -86,7 +86,7 @@ import Testing
         ("{ ssh: is-fenced, silent: true }", "not_fenced"),
         ("{ ssh: mirroring-stopped, exit_status: 1 }", "hand_over"),
     ])
-    func `whatever is in doubt keeps the secondary from being promoted`(answer: String, step: String) throws {
+    func `any uncertainty keeps the secondary from being promoted`(answer: String, step: String) throws {
         let text = try Rehearsing.text("examples/scenarios/failover_isolated.yaml")
             .replacing("\npeople:", with: "  - \(answer)\n\npeople:")
         let result = try Rehearsing.run(
@@ -99,7 +99,7 @@ import Testing
 
     // The result does not depend on the durations of probes and commands.
     @Test(arguments: 2...20)
-    func `a failover comes out the same by every seed`(seed: UInt64) throws {
+    func `a failover has the same result with every seed`(seed: UInt64) throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("multi_dc_failover"),
             in: Rehearsing.scenario("failover_isolated"),

@@ -34,14 +34,14 @@ import Testing
         )
     }
 
-    @Test func `without a watch the runbook is rehearsed alone`() throws {
+    @Test func `without a watch section only the runbook is simulated`() throws {
         let result = try Self.rehearse("autonomy: approve", "timeline: [{ at: 1m, kill: kafka1 }]")
         #expect(result.outcome == .succeeded)
         #expect(result.path == ["start"])
         #expect(try result.entry(.trigger, "the daemon would request approval first").at.milliseconds > 60_000)
     }
 
-    @Test func `people are asked before a runbook that needs them, by the gate that a live engine puts there`() throws {
+    @Test func `a runbook that needs approval gets the same entry gate as in a live engine`() throws {
         func answered(_ answer: String) throws -> SimulationResult {
             try Self.rehearse(
                 "autonomy: approve",
@@ -65,7 +65,7 @@ import Testing
 
     // Inhibiting alerts are simulated as the daemon would handle them.
     @Test(arguments: ["kafka1", "kafka2"])
-    func `alerts start a runbook, unless others call them off`(other: String) throws {
+    func `alerts start a runbook unless other alerts inhibit them`(other: String) throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: look_after_it
@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test func `nobody to ask means that it does not start, and it is said why`() throws {
+    @Test func `a runbook without approvers does not start, and the reason is shown`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook("autonomy: approve"))
         let scenario = try Rehearsing.scenario(
             text: """
@@ -136,7 +136,7 @@ import Testing
 
     // A recurring failure is remediated once automatically, once with approval, and then no more, with a cooldown in
     // between. A broker dies every twenty minutes under continuous monitoring.
-    @Test func `the brake asks before the second heal and refuses the third`() throws {
+    @Test func `the circuit breaker requires approval for the second run and refuses the third`() throws {
         let faults = stride(from: 1, through: 45, by: 20).map { "{ at: \($0)m, kill: kafka1 }" }.joined(separator: ", ")
         let result = try Self.rehearse(
             "autonomy: automatic",
@@ -156,7 +156,7 @@ import Testing
         #expect(result.outcome == .succeeded)
     }
 
-    @Test func `a second failure within the cool-down waits until it is over`() throws {
+    @Test func `a second failure waits for the cooldown to end`() throws {
         let result = try Self.rehearse(
             "autonomy: automatic",
             """
@@ -172,7 +172,7 @@ import Testing
         #expect(second.at.elapsed(since: end.at) >= .minutes(30))
     }
 
-    @Test func `the shipped story of a watch is healed twice, and rests in between`() throws {
+    @Test func `the shipped watch scenario recovers twice, with a cooldown in between`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("zookeeper_quorum_loss"),
             in: Rehearsing.scenario("quorum_down_watched")
@@ -189,7 +189,7 @@ import Testing
         #expect(result.endedAt == ends.last)
     }
 
-    @Test func `the looks of a watch are spread over its interval`() throws {
+    @Test func `the daemon's probes are spread over the interval`() throws {
         let result = try Self.rehearse(
             "autonomy: automatic",
             """

@@ -25,7 +25,7 @@ import Testing
             ("cascade_failure", "all_combined_nodes_down", .succeeded, starts),
         ] as [(String, String, RunOutcome, [String])]
     )
-    func `a shipped runbook heals or stops, and does no harm`(
+    func `a shipped runbook recovers or stops, and does no harm`(
         runbook: String,
         scenario: String,
         outcome: RunOutcome,

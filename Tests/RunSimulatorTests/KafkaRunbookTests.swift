@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test(arguments: 1...5)
-    func `a roll restarts every broker once, the controller last, and each only when all replicas are back`(
+    func `a rolling restart goes one broker at a time after catch-up, the controller last`(
         seed: UInt64
     ) throws {
         let result = try Self.roll(seed: seed)
@@ -43,7 +43,7 @@ import Testing
         }
     }
 
-    @Test func `a roll ends at the first broker that does not come back`() throws {
+    @Test func `a rolling restart ends at the first broker that does not come back`() throws {
         let result = try Self.rehearse("rolling_restart_kafka", "roll_broker_stays_down")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka", "kafka3: restart kafka"])
@@ -59,7 +59,7 @@ import Testing
         ("start:", "timeline: [{ at: 0s, kill: [zk1, zk2] }]\nstart:", "not_checked"),
         ("brokers: 4", "brokers: 4\n  min_insync_replicas: 3", "no_spare"),
     ])
-    func `no roll over a cluster that is not whole, or that somebody else works on`(
+    func `no rolling restart runs on a degraded cluster or during other maintenance`(
         old: String,
         new: String,
         step: String
@@ -69,18 +69,18 @@ import Testing
         #expect(result.commands == [])
     }
 
-    @Test func `two brokers are not rolled`() throws {
+    @Test func `a cluster of two brokers gets no rolling restart`() throws {
         let result = try Self.roll([("brokers: 4", "brokers: 2")])
         #expect(result.outcome == .failed && result.commands == [], "\(result.text)")
     }
 
-    @Test func `a quorum that is lost in the middle of a roll stops it`() throws {
+    @Test func `losing the quorum stops a rolling restart`() throws {
         let result = try Self.roll([("start:", "timeline: [{ at: 1m, kill: [zk1, zk2] }]\nstart:")])
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: restart kafka"])
     }
 
-    @Test func `clients that are served worse stop a roll`() throws {
+    @Test func `degraded client service stops a rolling restart`() throws {
         let answers = "\nanswers:\n  - { ssh: canary }\n  - { ssh: canary, from: 1m, exit_status: 1 }"
         let start = "\nstart: { at: 10s }"
         let result = try Self.roll([
@@ -93,13 +93,13 @@ import Testing
 
     // MARK: Under-replicated partitions
 
-    @Test func `the broker that is down is started, not the ones that complain`() throws {
+    @Test func `the broker that is down is started, not those that report under-replication`() throws {
         let result = try Self.rehearse("under_replicated_partitions", "broker_missed")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == ["kafka3: script", "kafka3: start kafka"])
     }
 
-    @Test func `the broker that every complaint misses is restarted after somebody agreed`() throws {
+    @Test func `the broker missing from every ISR is restarted after approval`() throws {
         let result = try Self.rehearse("under_replicated_partitions", "broker_lags")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: restart kafka"])
@@ -107,7 +107,7 @@ import Testing
         #expect(try #require(result.timeline.first { $0.kind == .act }).at >= granted)
     }
 
-    @Test func `complaints without a common cause touch nobody`() throws {
+    @Test func `under-replication without a common cause changes no broker`() throws {
         let result = try Self.rehearse("under_replicated_partitions", "replicas_lag_everywhere")
         #expect(result.outcome == .escalated && result.commands == [])
         #expect(result.path.suffix(2) == ["no_common_cause", "stop_without_suspect"])
@@ -128,7 +128,7 @@ import Testing
         ("people:", "timeline: [{ at: 10s, kill: [kafka2, kafka3] }]\npeople:", "a_cascade"),
         ("people:", "timeline: [{ at: 10s, cut: kafka2 }]\npeople:", "cannot_tell"),
     ])
-    func `no broker is touched when it is not known to be the one`(old: String, new: String, step: String) throws {
+    func `no broker is changed unless it is known to be the cause`(old: String, new: String, step: String) throws {
         let result = try Self.rehearse("under_replicated_partitions", "broker_lags", changing: [(old, new)])
         #expect(result.path.contains(StepKey(step)), "\(result.text)")
         #expect(result.commands == [])
@@ -136,13 +136,13 @@ import Testing
 
     // MARK: Full disks
 
-    @Test func `a reserve that is given up makes room, and then the broker is started`() throws {
+    @Test func `releasing the disk reserve frees space, and then the broker is started`() throws {
         let result = try Self.rehearse("broker_disk_full", "disk_full_reserve")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: script", "kafka2: start kafka"])
     }
 
-    @Test func `records go only when their owner agrees, and their retention is set back`() throws {
+    @Test func `records are deleted only with their owner's approval, and retention is restored`() throws {
         let result = try Self.rehearse("broker_disk_full", "disk_full_records_go")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(result.commands == ["kafka2: script", "kafka1: script", "kafka1: script"])
@@ -153,7 +153,7 @@ import Testing
         #expect(second.at >= granted)
     }
 
-    @Test func `a broker without room is not started`() throws {
+    @Test func `a broker without disk space is not started`() throws {
         let result = try Self.rehearse("broker_disk_full", "disk_full_no_room")
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script"])
@@ -164,13 +164,13 @@ import Testing
         ("answer: grant, after: 4m", "answer: deny, after: 4m"), ("answer: grant, after: 4m", "answer: never"),
         ("roles: [sre, kafka_owner]", "roles: [sre]"),
     ])
-    func `no record goes when the owner does not agree`(old: String, new: String) throws {
+    func `no record is deleted without the owner's approval`(old: String, new: String) throws {
         let result = try Self.rehearse("broker_disk_full", "disk_full_records_go", changing: [(old, new)])
         #expect(result.outcome == .escalated)
         #expect(result.commands == ["kafka2: script"])
     }
 
-    @Test func `retention is set back when records went in vain`() throws {
+    @Test func `retention is restored if deleting records did not help`() throws {
         let change = ("  - { ssh: has-room, on: kafka2, from: 12m, stdout: \"70 % used\\n\" }\n", "")
         let result = try Self.rehearse("broker_disk_full", "disk_full_records_go", changing: [change])
         #expect(result.outcome == .escalated)
@@ -186,7 +186,7 @@ import Testing
         #expect(result.commands == ["billing1: start consumer", "billing2: start consumer"])
     }
 
-    @Test func `a group that stands still is restarted only when somebody says so`() throws {
+    @Test func `a stalled group is restarted only after approval`() throws {
         let refused = try Self.rehearse("consumer_lag", "consumers_stuck")
         #expect(refused.outcome == .escalated && refused.commands == [])
         let granted = try Self.rehearse(
@@ -218,7 +218,7 @@ import Testing
 
     // MARK: Controllers
 
-    @Test func `controllers with their logs are started, the newest log first, and no broker is touched`() throws {
+    @Test func `controllers with logs are started newest first, and no broker is changed`() throws {
         let result = try Self.rehearse("kraft_quorum_loss", "controllers_down")
         #expect(result.isWell && result.outcome == .succeeded)
         #expect(
@@ -230,7 +230,7 @@ import Testing
     }
 
     @Test(arguments: ["controllers_lost", "controllers_cut"])
-    func `nothing is started where logs are lost or nobody sees the controllers`(scenario: String) throws {
+    func `nothing is started if logs are lost or the controllers are unreachable`(scenario: String) throws {
         let result = try Self.rehearse("kraft_quorum_loss", scenario)
         #expect(result.outcome == .escalated && result.commands == [])
     }
@@ -261,7 +261,7 @@ import Testing
         #expect(result.commands == [])
     }
 
-    @Test func `a broker that starts while controllers have no leader gives up`() throws {
+    @Test func `a broker that starts without a controller leader exits`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: start_one

@@ -22,19 +22,19 @@ import Testing
         "durations: { session: 500ms }\ntimeline: [{ at: 1s, kill: kafka1 }, { at: 2s, kill: kafka2 }, { at: 3s, kill: kafka3 }]"
 
     @Test(arguments: [(0, false), (2, true)])
-    func `only the broker that fell last can lead again`(broker: Int, leads: Bool) throws {
+    func `only the broker that failed last can lead again`(broker: Int, leads: Bool) throws {
         let start = "run: { targets: '[brokers[\(broker)]]', service: kafka, do: start }, timeout: 5m"
         let served = "verify: { kafka: { ask: [replication] }, expect: 'result.serving && result.offline == 0' }"
         #expect(try (Self.rehearse("\(start), \(served)", Self.inTurn).outcome == .succeeded) == leads)
     }
 
     @Test(arguments: [(0, false), (2, true)])
-    func `only its disk has everything`(broker: Int, harms: Bool) throws {
+    func `only the broker that failed last has all the data`(broker: Int, harms: Bool) throws {
         let wipe = "run: { targets: '[brokers[\(broker)]]', command: [wipe], effect: wipes }"
         #expect(try Self.rehearse(wipe, Self.inTurn).harms.isEmpty != harms)
     }
 
-    @Test func `a command whose node is cut off meanwhile is in doubt`() throws {
+    @Test func `a command whose node is partitioned meanwhile is in doubt`() throws {
         let result = try Self.rehearse(
             "run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 1m",
             "durations: { command: 5s }\ntimeline: [{ at: 12s, cut: kafka1 }]"
@@ -46,7 +46,7 @@ import Testing
         ("probe: { targets: brokers, tcp: { port: broker } }, timeout: 5s", "probe: 1m", 5),
         ("run: { targets: '[brokers[0]]', command: [work], effect: changes }, deadline: 10s", "command: 50s", 25),
     ])
-    func `nothing takes longer than the longest time counts on`(step: String, length: String, seconds: Int) throws {
+    func `no simulated duration exceeds the worst-case bound`(step: String, length: String, seconds: Int) throws {
         #expect(try Self.rehearse(step, "durations: { \(length) }").duration == .seconds(Int64(seconds)))
     }
 }

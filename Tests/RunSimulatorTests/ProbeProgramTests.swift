@@ -91,7 +91,7 @@ import Testing
     ]
 
     @Test(arguments: cases)
-    func `a program tells what its runbook believes`(one: Case) throws {
+    func `a probe script returns what its runbook expects`(one: Case) throws {
         try Self.withFolder { folder in
             for name in ["kafka-topics", "kafka-consumer-groups"] {
                 try Self.write("#!/bin/sh\nprintf '\(one.prints)\\n'\n", folder, "\(name).sh")
@@ -106,7 +106,7 @@ import Testing
         }
     }
 
-    @Test func `whether Kafka's program is missing is not known to be an answer`() throws {
+    @Test func `a missing Kafka tool gives an unknown result`() throws {
         try Self.withFolder { folder in
             for (runbook, program) in [
                 ("consumer_lag", "lag-within"), ("consumer_lag", "group-state"),
@@ -185,7 +185,7 @@ import Testing
         }
     }
 
-    @Test func `of two metadata logs the one with more in it sorts later`() throws {
+    @Test func `the longer of two metadata logs sorts later`() throws {
         try Self.withFolder { folder in
             let log = folder.appending(path: "__cluster_metadata-0")
             try FileManager.default.createDirectory(at: log, withIntermediateDirectories: true)

@@ -53,7 +53,7 @@ import Testing
         "timeline: [{ at: 1203s, kill: zk1 }, { at: 1204s, start: zk1 }, { at: 40m, kill: kafka3 }]",
         "timeline: []",
     ])
-    func `what comes after quiet time is the same`(befalls: String) throws {
+    func `fast-forwarding idle time does not change the result`(befalls: String) throws {
         let monitors = [
             "{ every: 10s, timeout: 3s }", "{ every: 7s, timeout: 3s, down_after: 3, up_after: 2 }",
             "{ every: 2s, timeout: 5s, down_after: 2 }",
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func `the scenarios that are shipped come out the same`() throws {
+    @Test func `fast-forwarding does not change the shipped scenarios`() throws {
         let folder = Rehearsing.repository.appending(path: "examples/scenarios")
         let files = try FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".yaml") }
         #expect(files.count > 20)
@@ -96,7 +96,7 @@ import Testing
 
     // Idle rounds are really skipped. Probing six nodes every ten seconds for a month would otherwise exceed the
     // simulation's event limit.
-    @Test func `a quiet month is passed over`() throws {
+    @Test func `an idle month is skipped`() throws {
         let scenario = """
             scenario: month
             cluster: { zookeeper: 3, brokers: 3 }

@@ -21,7 +21,7 @@ import Testing
         )
     }
 
-    @Test func `branches go on at the same time, and what they did is undone backwards`() throws {
+    @Test func `branches run concurrently, and their actions are undone in reverse`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: both
@@ -61,7 +61,7 @@ import Testing
         }
     }
 
-    @Test func `a request is answered by the scenario, else as one hopes`() throws {
+    @Test func `a request is answered by the scenario, and succeeds by default`() throws {
         let plan = try Rehearsing.plan(
             text: """
                 runbook: asks

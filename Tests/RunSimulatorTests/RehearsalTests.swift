@@ -62,7 +62,7 @@ import Testing
         #expect(first.timeline != other.timeline)
     }
 
-    @Test func `a timeline stands in columns and ends with how it came out`() throws {
+    @Test func `a timeline is printed in columns and ends with the outcome`() throws {
         let scenario = """
             start: { at: 90s }
             durations: { stop_broker: 5s, start_broker: 10s, catch_up: 1m, command: 0s, probe: 0s }
@@ -114,7 +114,7 @@ import Testing
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(612)])
     }
 
-    @Test func `what a monitor cannot see does not trigger`() throws {
+    @Test func `an unreachable node does not fire the trigger`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         let text = Self.scenario("timeline: [{ at: 1s, cut: kafka2 }]\nuntil: 10m")
         let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)
@@ -131,7 +131,7 @@ import Testing
         #expect(diagnostics.map(\.code) == [Diagnostic.Code(611)])
     }
 
-    @Test func `with autonomy observe a trigger tells and starts nothing`() throws {
+    @Test func `with autonomy observe a trigger notifies and starts nothing`() throws {
         var plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         plan.autonomy = .observe
         let scenario = try Rehearsing.scenario(text: Self.scenario("timeline: [{ at: 1s, kill: kafka2 }]"))
@@ -166,13 +166,13 @@ import Testing
         #expect(result.commands == ["kafka1: restart kafka"])
     }
 
-    @Test func `a host that is cut off is not sent anything`() throws {
+    @Test func `nothing is sent to a partitioned host`() throws {
         let result = try Self.rehearse(Self.restart, "start: { at: 5s }\ntimeline: [{ at: 1s, cut: kafka1 }]")
         #expect(result.outcome == .failed)
         #expect(try result.entry(.act, "failed: not sent: no connection to kafka1 within 10s").target == "kafka1")
     }
 
-    @Test func `a wait that hardly rests is given up soon, and named`() throws {
+    @Test func `a wait that polls too fast is aborted early and named`() throws {
         let steps = """
             - id: sit
               wait: { targets: brokers, tcp: { port: broker }, until: "!result.open", every: 1ms }
@@ -189,7 +189,7 @@ import Testing
         #expect(Simulation.run(calmer, in: scenario, seed: 1).result?.outcome == .failed)
     }
 
-    @Test func `a run in doubt that nobody settles names what it waits for`() throws {
+    @Test func `an unsettled run in doubt reports what it waits for`() throws {
         let steps = "- id: restart\n  run: { targets: brokers, service: kafka, do: restart }\n  timeout: 2m"
         let plan = try Rehearsing.plan(text: Self.runbook(steps))
         let rest = "start: { at: 0s }\ncommands: [{ on: kafka2, doubtful: 1 }]\nuntil: 30m"
@@ -231,7 +231,7 @@ import Testing
         (["pause": "soon"], "'soon' is not a valid value for parameter 'pause'"),
         (["paus": "1s"], "runbook 'trial' has no parameter 'paus'"),
     ])
-    func `a parameter that does not fit is refused`(given: [String: String], message: String) throws {
+    func `an invalid parameter is refused`(given: [String: String], message: String) throws {
         let plan = try Rehearsing.plan(text: Self.runbook(Self.restart))
         let scenario = try Rehearsing.scenario(text: Self.scenario())
         let (result, diagnostics) = Simulation.run(plan, in: scenario, seed: 1, given: given)
@@ -242,7 +242,7 @@ import Testing
 
     // The run's own action invalidates earlier facts, however fast it was. Two brokers are stopped in turn, each only
     // while all others serve, and the second stop comes within `fresh` of the first probe.
-    @Test func `a guard looks again after an act of the run`() throws {
+    @Test func `a guard probes again after an action of the run`() throws {
         let steps = """
             - id: stop
               run: { targets: "brokers.filter(b, b.name != 'kafka3')", service: kafka, do: stop }
@@ -254,7 +254,7 @@ import Testing
         #expect(try result.entry(.act, "refused").target == "kafka2")
     }
 
-    @Test func `a selection without nodes is warned of`() throws {
+    @Test func `an empty selection gives a warning`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook("- id: done\n  finish: { outcome: succeeded }"))
         let text = "scenario: small\ncluster: { brokers: 1 }\nstart: { at: 0s }"
         let (result, diagnostics) = Simulation.run(plan, in: try Rehearsing.scenario(text: text), seed: 1)

@@ -136,7 +136,7 @@ import Testing
         #expect(scenario.until == .minutes(60))
     }
 
-    @Test func `answers are read in the order of their moments`() throws {
+    @Test func `answers are sorted by time`() throws {
         let all = try Rehearsing.scenario(text: Self.everything).answers
         #expect(
             all.suffix(5).map(\.question) == [
@@ -156,7 +156,7 @@ import Testing
         #expect(answers[3].facts == ["exit_status": .int(1), "stdout": .string("no"), "stderr": .string("taken")])
     }
 
-    @Test func `numbers name the nodes, and what is left out has a default`() throws {
+    @Test func `a count generates node names, and omitted keys have defaults`() throws {
         let scenario = try Rehearsing.scenario(text: "scenario: small\ncluster: { zookeeper: 2, brokers: 1 }")
         #expect(scenario.cluster.nodeNames == ["zk1", "zk2", "kafka1"])
         #expect(scenario.start == .onTrigger)
@@ -201,7 +201,7 @@ import Testing
         ("cluster: { brokers: 1 }\nanswers: [{ kafka: { ❶lag❶: 5 } }]", 601),
         ("cluster: { brokers: 1 }\nanswers: [{ ssh: ❶[]❶ }]", 600),
     ])
-    func `a mistake is found at its place`(text: String, code: UInt16) {
+    func `an error is reported at its position`(text: String, code: UInt16) {
         let source = MarkedSource(path: "scenario.yaml", "scenario: wrong\n\(text)\n")
         let (scenario, diagnostics) = Rehearsing.read(source.file)
         #expect(scenario == nil)
@@ -209,7 +209,7 @@ import Testing
         #expect(diagnostics.map(\.span) == [source["❶"]])
     }
 
-    @Test func `all mistakes are found in one pass`() {
+    @Test func `all errors are found in one pass`() {
         let file = SourceFile(
             path: "scenario.yaml",
             text: """

@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(arguments: ["{ node: kafka9 }", "{ node: '' }", "{ node: '${{ parameters.node }}' }"])
-    func `a node that is not there refuses every step with that target`(parameters: String) throws {
+    func `an unknown node refuses every step with that target`(parameters: String) throws {
         let result = try Self.rehearse(parameters)
         #expect(result.outcome == .failed)
         #expect(result.commands == [])
@@ -48,7 +48,7 @@ import Testing
         #expect(refused.contains { $0.contains("names nodes that are not in the inventory") })
     }
 
-    @Test func `what is said of several steps is said of each pair`() throws {
+    @Test func `a property over several steps expands to each pair`() throws {
         let plan = try Rehearsing.plan(text: Self.runbook)
         #expect(
             plan.properties == [

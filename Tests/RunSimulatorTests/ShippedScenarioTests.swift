@@ -49,7 +49,7 @@ import Testing
         #expect(try #require(result.duration) < .seconds(30))
     }
 
-    @Test func `a rebuild waits for two people and starts a holder of data before any empty member`() throws {
+    @Test func `a rebuild needs two approvals and starts a member with data before empty ones`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("zookeeper_quorum_loss"),
             in: Rehearsing.scenario("quorum_data_lost")
@@ -71,7 +71,7 @@ import Testing
         #expect(try result.entry(.world, "zk1 is elected leader").text.contains("137 znodes"))
     }
 
-    @Test func `silence of one of the two people who are needed means that nothing is done`() throws {
+    @Test func `nothing is done if one of two required approvers does not respond`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("zookeeper_quorum_loss"),
             in: Rehearsing.scenario("quorum_data_lost_nobody_answers")
@@ -83,7 +83,7 @@ import Testing
         #expect(try result.entry(.notice, "1 of 2 approvals when the time was up").text.contains("critical to oncall"))
     }
 
-    @Test func `what nobody can see is left alone`() throws {
+    @Test func `unreachable members are left alone`() throws {
         let result = try Rehearsing.run(
             Rehearsing.plan("zookeeper_quorum_loss"),
             in: Rehearsing.scenario("quorum_cut")

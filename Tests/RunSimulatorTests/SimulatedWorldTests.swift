@@ -21,7 +21,7 @@ import Testing
 
     static let ask = ProbeRequest.Question.zookeeper([.srvr, .diskEpoch, .clusterID])
 
-    @Test func `a healthy ensemble has one leader and everyone's data`() throws {
+    @Test func `a healthy ensemble has one leader, and every member has the data`() throws {
         let world = try Self.world("{ zookeeper: 3, id: abc }")
         let modes = ["zk1", "zk2", "zk3"].map { world.facts(of: NodeName($0), asking: Self.ask)["mode"] }
         #expect(modes.filter { $0 == .string("leader") }.count == 1)
@@ -33,7 +33,7 @@ import Testing
         #expect(facts["epoch"] == .int(3))
     }
 
-    @Test func `a member that is down refuses, and its disk still tells`() throws {
+    @Test func `a member that is down refuses connections, and its disk can still be read`() throws {
         var world = try Self.world("{ zookeeper: 3 }")
         world.strike(.kill, ["zk1"])
         let facts = world.facts(of: "zk1", asking: Self.ask)
@@ -47,7 +47,7 @@ import Testing
         #expect(wiped["epoch"] == nil)
     }
 
-    @Test func `silence is no answer, and a frozen member's disk still tells`() throws {
+    @Test func `a frozen member times out, and its disk can still be read`() throws {
         var world = try Self.world("{ zookeeper: 3, brokers: 1 }")
         world.strike(.cut, ["zk1"])
         #expect(world.facts(of: "zk1", asking: Self.ask) == ["problem": .string("timed out")])
@@ -62,7 +62,7 @@ import Testing
         #expect(world.facts(of: "zk2", asking: Self.ask)["answered"] == .bool(true))
     }
 
-    @Test func `without a majority members answer and do not serve, and with one they elect`() throws {
+    @Test func `members serve and elect a leader only with a majority`() throws {
         var world = try Self.world("{ zookeeper: 3 }")
         world.strike(.kill, ["zk1", "zk2"])
         let alone = world.facts(of: "zk3", asking: Self.ask)
@@ -89,7 +89,7 @@ import Testing
         #expect(!world.takeNotes().contains { $0.isHarm })
     }
 
-    @Test func `a newer member that comes after the stale ones is cut back`() throws {
+    @Test func `a newer member that joins after the stale ones is truncated`() throws {
         let cluster = """
             { zookeeper: { zk1: { state: down }, zk2: { state: down, data: stale }, zk3: { state: down, data: stale } } }
             """
@@ -102,7 +102,7 @@ import Testing
         #expect(harms == ["zk1 is truncated to the older data of zk3: 20 transactions lost"])
     }
 
-    @Test func `stopping the empty leader gives a locked-out survivor its place back`() throws {
+    @Test func `stopping the empty leader lets a locked-out survivor rejoin`() throws {
         let cluster = """
             { zookeeper: { zk1: { epoch: 9, state: down }, zk2: { data: lost, state: down }, zk3: { data: lost, state: down } } }
             """
@@ -128,7 +128,7 @@ import Testing
         #expect(world.inventory.nodes.filter(\.isVoter).count == 3)
     }
 
-    @Test func `a broker serves when it has started, and is whole when it has caught up`() throws {
+    @Test func `a broker serves once started, and is in sync once it has caught up`() throws {
         var world = try Self.world("{ zookeeper: 3, brokers: 4, partitions: 40 }")
         let ask = ProbeRequest.Question.kafka([.metadata, .replication])
         #expect(world.facts(of: "kafka1", asking: ask)["under_replicated"] == .int(0))
@@ -145,7 +145,7 @@ import Testing
         #expect(world.facts(of: "kafka2", asking: ask)["under_replicated"] == .int(0))
     }
 
-    @Test func `a broker that starts without a quorum gives up`() throws {
+    @Test func `a broker that starts without a quorum exits`() throws {
         var world = try Self.world("{ zookeeper: 3, brokers: { kafka1: { state: down }, kafka2: {} } }")
         world.strike(.kill, ["zk1", "zk2"])
         world.strike(.start, ["kafka1"])

@@ -29,7 +29,7 @@ import Testing
         )
     }
 
-    @Test func `percentiles are times that were taken, and only of what ended well`() {
+    @Test func `percentiles are observed durations of successful runs only`() {
         var statistics = SimulationStatistics(scenario: "storm", runbook: "mend")
         #expect(statistics.percentile(50) == nil)
         for second in (1...100).reversed() {
@@ -47,7 +47,7 @@ import Testing
         #expect(statistics.histogram(bars: 12).reduce(0) { $0 + $1.count } == 100)
     }
 
-    @Test func `ways are counted by the steps they take and how they end`() {
+    @Test func `paths are grouped by their steps and outcome`() {
         var statistics = SimulationStatistics(scenario: "storm", runbook: "mend")
         statistics.add(Self.result(seed: 7, took: 3, .ended(.escalated, reason: ""), path: ["look", "give_up"]))
         for seed in UInt64(8)...10 {
@@ -60,7 +60,7 @@ import Testing
         #expect(statistics.text.contains("75.0 %  succeeded: look each start done  (--seed 8)"), "\(statistics.text)")
     }
 
-    @Test func `many rehearsals of a shipped runbook give the same bytes, whatever the order of dictionaries`() throws {
+    @Test func `repeated simulations give the same bytes regardless of dictionary order`() throws {
         func report() throws -> String {
             let plan = try Rehearsing.plan("zookeeper_quorum_loss")
             let scenario = try Rehearsing.scenario("quorum_down")
@@ -76,7 +76,7 @@ import Testing
 
     // The statistics do not depend on the number of cores. The test splits the same simulations into parts of every
     // size and merges them in a different order.
-    @Test func `parts that are added up are the whole, in whatever order they come`() throws {
+    @Test func `merged partial statistics equal the whole, in any order`() throws {
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         let scenario = try Rehearsing.scenario("quorum_down")
         let results = try (UInt64(1)...12).map { try Rehearsing.run(plan, in: scenario, seed: $0) }
@@ -101,7 +101,7 @@ import Testing
         }
     }
 
-    @Test func `the picture has a bar for each part in which something ended, and the percentiles`() throws {
+    @Test func `the chart has a bar for each non-empty bucket, and the percentiles`() throws {
         var statistics = SimulationStatistics(scenario: "a <storm>", runbook: "mend & end")
         for second in 1...100 {
             statistics.add(Self.result(seed: UInt64(second), took: Int64(second)))
@@ -115,7 +115,7 @@ import Testing
         #expect(none.contains("no simulation was successful"))
     }
 
-    @Test func `one seed gives one result, however often`() throws {
+    @Test func `the same seed always gives the same result`() throws {
         let plan = try Rehearsing.plan("zookeeper_quorum_loss")
         let scenario = try Rehearsing.scenario("quorum_down")
         let first = try Rehearsing.run(plan, in: scenario, seed: 5).json.text

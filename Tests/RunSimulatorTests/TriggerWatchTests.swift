@@ -46,7 +46,7 @@ import Testing
         }
     }
 
-    @Test func `it fires once when the condition has held for its time`() throws {
+    @Test func `a trigger fires once when its condition has held for its duration`() throws {
         var watch = try Self.watch()
         #expect(watch.observe(Self.reports("up", "down", "up"), at: Self.at(0)) == .quiet)
         #expect(watch.wakeAt == nil)
@@ -62,7 +62,7 @@ import Testing
         #expect(watch.clockReached(at: Self.at(100)) == .fired(since: Self.at(70)))
     }
 
-    @Test func `a condition without a time fires at once`() throws {
+    @Test func `a condition without a duration fires at once`() throws {
         var watch = try Self.watch(holdsFor: "0s")
         #expect(watch.observe(Self.reports("down", "down", "up"), at: Self.at(5)) == .fired(since: Self.at(5)))
     }
@@ -77,7 +77,7 @@ import Testing
         #expect(reason.contains("b2 has not been observed"))
     }
 
-    @Test func `unknown neither starts the clock nor lets it run on`() throws {
+    @Test func `unknown neither starts nor continues the pending time`() throws {
         var watch = try Self.watch()
         _ = watch.observe(Self.reports("down", "down", "up"), at: Self.at(0))
         guard case .unknown = watch.observe(Self.reports("down", "?", "up"), at: Self.at(20)) else {
@@ -95,7 +95,7 @@ import Testing
         #expect(watch.clockReached(at: Self.at(30)) == .fired(since: Self.at(0)))
     }
 
-    @Test func `what was last seen too long ago is unknown`() throws {
+    @Test func `a stale observation is unknown`() throws {
         var watch = try Self.watch(holdsFor: "90s")
         _ = watch.observe(Self.reports("down", "down", "up"), at: Self.at(0))
         guard case .unknown(let reason) = watch.clockReached(at: Self.at(90)) else {
@@ -115,7 +115,7 @@ import Testing
         "brokers.exists(a, brokers.exists(b, a != b && a.health == b.health && a.host != 'b1'))",
         "brokers.all(b, b.observed_at > timestamp(70))",
     ])
-    func `looks at one node after the other find what a look at all of them finds`(condition: String) throws {
+    func `incremental evaluation agrees with evaluating all nodes at once`(condition: String) throws {
         var generator = SeededGenerator(seed: 11)
         var watch = try Self.watch(condition, holdsFor: "0s")
         var reports: [ProbeReport] = []

@@ -38,7 +38,7 @@ import Testing
         ),
         (60, "pause: \"steps.rest.succeeded ? duration('1h') : duration('1s')\""),
     ])
-    func `the longest time is no shorter than a run can be`(minutes: Int, step: String) throws {
+    func `the worst-case duration is an upper bound`(minutes: Int, step: String) throws {
         #expect(try Self.report("id: rest, pause: 1s", "id: long, \(step)").worst >= .minutes(Int64(minutes)))
     }
 
@@ -49,7 +49,7 @@ import Testing
         ("request: { url: 'http://a/b' }", "result.status != 204"),
         ("\(act("[brokers[0]]")), if_failed: ask", "results[0].exit_status != 3"),
     ])
-    func `a gate that one answer passes by is found`(first: String, condition: String) throws {
+    func `a gate that one probe result bypasses is found`(first: String, condition: String) throws {
         let gate = "id: ask, \(Self.gate), when: \"steps.first.\(condition)\""
         #expect(try Self.report("id: first, \(first)", gate, Self.promote).violated.contains(Self.approved))
     }
@@ -66,7 +66,7 @@ import Testing
         ("http: { url: 'http://a/b' }", "r.status / 100 == 3"),
         ("prometheus: { url: 'http://a', query: up }", "r.value * 100.0 > 20.0 && r.value * 100.0 < 30.0"),
     ])
-    func `a value is tried wherever it stands in a comparison`(probe: String, comparison: String) throws {
+    func `a value is tried on either side of a comparison`(probe: String, comparison: String) throws {
         let look = "id: first, probe: { targets: '[brokers[0]]', \(probe) }"
         let gate = "id: ask, \(Self.gate), when: \"!steps.first.results.exists(r, r.answered && \(comparison))\""
         #expect(try Self.report(look, gate, Self.promote).violated.contains(Self.approved))
@@ -78,7 +78,11 @@ import Testing
         ("prometheus: { url: 'http://a', query: up }", "size(r.values) == 1", "size(r.values) > 0"),
         ("dns: { name: a }", "size(r.addresses) < 4", "size(r.addresses) > 0"),
     ])
-    func `what one answer says is tried in every combination`(probe: String, asks: String, acts: String) throws {
+    func `the fields of one probe result are tried in every combination`(
+        probe: String,
+        asks: String,
+        acts: String
+    ) throws {
         let report = try Self.report(
             "id: first, probe: { \(probe) }",
             "id: ask, \(Self.gate), when: 'steps.first.results.all(r, \(asks))'",
@@ -97,7 +101,7 @@ import Testing
         ("kubernetes: { namespace: k, pod: p }", "!('p' in r.not_ready)", "r.answered"),
         ("kubernetes: { namespace: k, pod: p }", "r.ready_pods * 10 < r.pods * 9", "r.ready_pods < r.pods"),
     ])
-    func `a gate that only an answer in between passes by is not proved`(
+    func `a gate that only an intermediate value bypasses is not proved`(
         probe: String,
         asks: String,
         acts: String
@@ -111,7 +115,7 @@ import Testing
         #expect(!report.items.contains { if case .holds = $0.verdict { $0.text == Self.approved } else { false } })
     }
 
-    @Test func `a replica that is behind is no copy`() throws {
+    @Test func `a lagging replica does not count as a copy`() throws {
         let report = try Self.report(
             "id: ask, \(Self.gate)",
             "id: wipe, \(Self.act("[brokers[1], brokers[2]]", "wipes"))"
@@ -119,7 +123,7 @@ import Testing
         #expect(report.violated == [Property.noDataIsLostByUs.text])
     }
 
-    @Test func `nor is a broker that begins with an empty disk`() throws {
+    @Test func `a broker that starts with an empty disk does not count as a copy`() throws {
         let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("[brokers[2]]", "wipes")) }"
         let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
         let report = try Prover(begin: ["ensemble": [.up], "brokers": [.lost, .down]]).report(on: text)
@@ -129,7 +133,7 @@ import Testing
     @Test(arguments: [
         ("tls: { port: broker }", "r.days_left < 30"), ("prometheus: { url: 'http://a', query: up }", "r.value > 0.9"),
     ])
-    func `one threshold on three nodes is tried in full`(probe: String, condition: String) throws {
+    func `one threshold on three nodes is explored exhaustively`(probe: String, condition: String) throws {
         let report = try Self.report(
             "id: first, probe: { targets: brokers, \(probe) }",
             "id: rest, pause: 1s, when: 'steps.first.results.exists(r, \(condition))'"
@@ -137,7 +141,7 @@ import Testing
         #expect(report.untried.isEmpty)
     }
 
-    @Test func `what is in doubt may still be under way`() throws {
+    @Test func `a command in doubt may still be running`() throws {
         let report = try Self.report(
             "id: a, \(Self.act("[brokers[0]]")), if_in_doubt: b",
             "id: b, \(Self.act("[brokers[1]]"))",
@@ -146,7 +150,7 @@ import Testing
         #expect(report.violated == ["never together: a, b"])
     }
 
-    @Test func `answers that are left out leave nothing proved`() throws {
+    @Test func `nothing is proved if result combinations were omitted`() throws {
         let report = try Self.report(
             "id: first, probe: { targets: 'brokers + ensemble', ssh: { command: [a] } }",
             "id: rest, pause: 1s, when: 'steps.first.results.exists(r, r.exit_status == 3)'"
@@ -155,7 +159,7 @@ import Testing
         #expect(!report.items.contains { if case .holds = $0.verdict { true } else { false } })
     }
 
-    @Test func `what a branch says before another fails tells nobody of the failure`() throws {
+    @Test func `a notification sent before another branch fails does not report that failure`() throws {
         let talk = "[{ id: hello, notify: { channels: [oncall], message: m } }]"
         let text = """
             runbook: sample
@@ -176,7 +180,7 @@ import Testing
     }
 
     @Test(arguments: [("kafka", false), ("zookeeper", true)])
-    func `another service brings no broker back`(service: String, isViolated: Bool) throws {
+    func `starting another service does not recover a broker`(service: String, isViolated: Bool) throws {
         let steps = [
             "id: stop, run: { targets: '[brokers[0]]', service: kafka, do: stop }",
             "id: start, run: { targets: '[brokers[0]]', service: \(service), do: start }, "
@@ -191,7 +195,7 @@ import Testing
         #expect(report.violated.contains("the run can end as succeeded") == isViolated)
     }
 
-    @Test func `a pause that nobody can tell is no end`() throws {
+    @Test func `a pause of unknown length violates termination`() throws {
         let report = try Self.report(
             "id: first, probe: { targets: '[brokers[0]]', ssh: { command: [a] } }",
             "id: rest, pause: 'duration(steps.first.results[0].stdout)'"
@@ -200,7 +204,7 @@ import Testing
     }
 
     @Test(arguments: [("", false), ("deadline: 2h", false), ("deadline: 30m", true)])
-    func `only a deadline makes a run end in time whose doubt nobody settles`(deadline: String, holds: Bool) throws {
+    func `only a deadline bounds a run with an unsettled command in doubt`(deadline: String, holds: Bool) throws {
         let text = """
             runbook: sample
             targets: { brokers: { role: kafka_broker } }
@@ -212,7 +216,7 @@ import Testing
         #expect({ if case .holds = verdict { true } else { false } }() == holds)
     }
 
-    @Test func `a gate that the pretend world cannot pass by proves nothing, and that is said`() throws {
+    @Test func `a gate that the model can never skip is reported as not proved`() throws {
         let report = try Self.report("id: ask, \(Self.gate), when: \"run.elapsed < duration('5m')\"", Self.promote)
         #expect(report.untried.first == "'ask' (line 8) is never skipped")
         #expect(!report.isProved)
@@ -226,7 +230,7 @@ import Testing
         #expect(report.untried.first == "'which' (line 8) never leads to 'promote' by line 8")
     }
 
-    @Test func `a no after a yes is no approval`() throws {
+    @Test func `a denial after an approval cancels the approval`() throws {
         let report = try Self.report(
             "id: ask, \(Self.gate)",
             "id: again, \(Self.gate), if_refused: promote",
@@ -247,7 +251,7 @@ import Testing
         ("false", true), ("run.elapsed > duration('8m')", false),
         ("steps.look.results[0].under_replicated > 10", false),
     ])
-    func `one side of a guard that cannot hold here proves nothing`(side: String, isProved: Bool) throws {
+    func `a guard with a side that cannot hold in the model proves nothing`(side: String, isProved: Bool) throws {
         let report = try Self.report(
             "id: look, probe: { targets: brokers, kafka: { ask: [replication] } }",
             "id: act, \(Self.act("[brokers[0]]")), require: \"brokers[0].serving || \(side)\""
@@ -255,7 +259,7 @@ import Testing
         #expect(report.isProved == isProved)
     }
 
-    @Test func `a way out that is never taken may pass by a notice`() throws {
+    @Test func `an unexplored exit may bypass a notification`() throws {
         let differ = "{ when: 'steps.look.results[0].stdout != steps.look.results[1].stdout', next: end }"
         let report = try Self.report(
             "id: look, probe: { targets: brokers, ssh: { command: [say] } }",
@@ -299,7 +303,7 @@ import Testing
         ("!(r.stdout in ['a', 'b', 'c', 'd', 'e', 'f']) && r.stdout == 'g'", true),
         ("int(r.stdout) > parameters.limit * 2", true), ("int(r.stdout) == size(brokers) * 100", false),
     ])
-    func `an act behind any answer is found, or nothing is proved`(condition: String, isFound: Bool) throws {
+    func `an action behind any probe result is found, or nothing is proved`(condition: String, isFound: Bool) throws {
         let steps = """
               - { id: look, probe: { targets: "[brokers[0]]", ssh: { command: [say] } } }
               - { \(Self.promote), when: "steps.look.results.exists(r, \(condition))" }
@@ -309,7 +313,7 @@ import Testing
         #expect(!report.isProved && report.violated.contains(Self.approved) == isFound)
     }
 
-    @Test func `a way to give up that is never taken may tell nobody`() throws {
+    @Test func `an unexplored failure path may send no notification`() throws {
         let differ = "{ when: 'steps.look.results[0].stdout != steps.look.results[1].stdout', next: end }"
         let report = try Self.report(
             "id: look, probe: { targets: brokers, ssh: { command: [say] } }",
@@ -321,14 +325,14 @@ import Testing
     }
 
     @Test(arguments: [("n == 1", true), ("n > 0", false)])
-    func `a yes in one iteration is none in the next`(condition: String, isBroken: Bool) throws {
+    func `an approval in one iteration does not count for the next`(condition: String, isBroken: Bool) throws {
         let steps = "steps: [{ id: ask, \(Self.gate), when: \(condition) }, { \(Self.promote) }]"
         let after = "id: after, \(Self.act("[brokers[0]]", "promotes"))"
         let report = try Self.report("id: each, for_each: { as: n, in: '[1, 2]' }, \(steps)", after)
         #expect(report.violated.contains(Self.approved) == isBroken)
     }
 
-    @Test func `controllers of KRaft have a quorum and data`() throws {
+    @Test func `KRaft controllers have a quorum and data`() throws {
         let steps = "  - { id: ask, \(Self.gate) }\n  - { id: wipe, \(Self.act("controllers", "wipes")) }"
         let text = Prover.runbook(steps, head: "  controllers: { role: kraft_controller }")
         let report = try Prover(nodes: ["controllers": 3], begin: ["ensemble": [.up]]).report(on: text)
@@ -345,7 +349,7 @@ import Testing
         #expect(!report.isProved)
     }
 
-    @Test func `what a person has settled is in doubt no more, whatever comes late`() throws {
+    @Test func `a settled command stays settled despite late results`() throws {
         let act = Self.act("[brokers[0]]")
         let steps = "  - { id: first, \(act) }\n  - { id: rest, pause: 1s }\n  - { id: second, \(act) }"
         let text = Prover.runbook(steps, head: "  brokers: { role: kafka_broker }")
@@ -372,7 +376,7 @@ import Testing
         #expect(report.violated.contains("every path notifies 'audit'") == isBroken)
     }
 
-    @Test func `a counter is no reason to run out of memory`() throws {
+    @Test func `a counter does not exhaust memory`() throws {
         let steps = (1...40).map { "  - { id: s\($0), set: { n: \($0 == 1 ? "'1'" : "n + 1") } }" }
         #expect(try Prover().report(on: Prover.runbook(steps.joined(separator: "\n"))).violated == [])
     }

@@ -70,7 +70,7 @@ import Testing
 
     /// Checks that each property fails for the mutation that it guards against, except for those in `spared`.
     @Test(arguments: runbooks)
-    func `the mistake that a property is there for breaks it`(runbook: String) throws {
+    func `each property is violated by the mutation that it guards against`(runbook: String) throws {
         let generator = try MutantGenerator(runbook, Prover.plan(Prover.shipped(runbook)))
         var spared = Self.spared[runbook] ?? []
         for mutant in generator.mutants {
@@ -96,7 +96,7 @@ import Testing
     }
 
     @Test(arguments: runbooks)
-    func `no mistake leads to a trace that is long or cannot be carried out again`(runbook: String) throws {
+    func `every counterexample of a mutant is short and replayable`(runbook: String) throws {
         let generator = try MutantGenerator(runbook, Prover.plan(Prover.shipped(runbook)))
         let prover = MutantTests.prover(runbook)
         var caught = 0

@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test(arguments: mutants)
-    func `a planted mistake is found, and its trace is real`(mutant: Mutant) throws {
+    func `a planted bug is found, and its counterexample replays`(mutant: Mutant) throws {
         let original = try Prover.shipped(mutant.runbook)
         try #require(original.contains(mutant.old), "the runbook has changed: plant the mistake anew")
         let report = try Self.prover(mutant.runbook).report(on: original.replacing(mutant.old, with: mutant.new))
@@ -191,7 +191,7 @@ import Testing
     }
 
     @Test(arguments: [zookeeper, cascade, failover, roll, controllers, missed, disk, failback])
-    func `no alarm on the originals`(runbook: String) throws {
+    func `the original runbooks have no violations`(runbook: String) throws {
         let report = try Self.prover(runbook).report(on: Prover.shipped(runbook))
         // Some failure handlers are unreachable without faults. `verify` checks reachability with its default
         // assumptions.
@@ -213,7 +213,7 @@ import Testing
         "under_replicated_partitions", "zookeeper_member_lost", "zookeeper_quorum_loss",
         "zookeeper_hosts_lost", "zookeeper_fence_retired",
     ])
-    func `the shipped runbooks are proved with a fault, a wrong answer and a death of the engine`(
+    func `the shipped runbooks are proved with a fault, a wrong probe result and a crash`(
         runbook: String
     ) throws {
         let nodes = Prover.isExhaustive ? [:] : Self.smallClusters[runbook] ?? [:]
@@ -229,7 +229,7 @@ import Testing
         #expect(report.exploration.isComplete)
     }
 
-    @Test func `what is left out makes no difference to the verdicts`() throws {
+    @Test func `state reduction does not change the verdicts`() throws {
         let steps = """
               - id: look
                 probe: { targets: ensemble, zookeeper: { ask: [srvr, disk_epoch] } }

@@ -15,7 +15,7 @@ import Testing
             run: { targets: ensemble, service: zookeeper, do: start, batch: { size: 1, max_failures: 0 } }
         """
 
-    @Test func `an act whose condition nobody looked at breaks never`() throws {
+    @Test func `an action with an unchecked condition violates a never property`() throws {
         let property = "  - never: { step: restart, unless: \"ensemble.all(n, n.serving)\" }"
         let act = "run: { targets: ensemble, service: zookeeper, do: restart, batch: { size: 1, max_failures: 0 } }"
         let text = "never 'restart' unless ensemble.all(n, n.serving) in the actual cluster"
@@ -33,7 +33,7 @@ import Testing
         #expect(!guarded.violated.contains(text))
     }
 
-    @Test func `what held when it was seen can be untrue when the act begins, and the fault is named`() throws {
+    @Test func `a fault between check and action is found and named`() throws {
         let steps = """
               - id: restart
                 run: { targets: "[ensemble[0]]", service: zookeeper, do: restart }
@@ -60,7 +60,7 @@ import Testing
         #expect(!nothingIsLost.violated.contains("the run never loses or forks data"))
     }
 
-    @Test func `stopping a second voter takes the quorum away`() throws {
+    @Test func `stopping a second voter breaks the quorum`() throws {
         let stop = """
               - id: stop_two
                 run: { targets: "[ensemble[0], ensemble[1]]", service: zookeeper, do: stop }
@@ -80,7 +80,7 @@ import Testing
         #expect(!gentle.violated.contains("the run takes down at most 1 of 'ensemble'"))
     }
 
-    @Test func `data is lost only after somebody approved`() throws {
+    @Test func `data loss requires a prior approval`() throws {
         let wipe = "  - id: wipe\n    run: { targets: \"[ensemble[0]]\", command: [rm, data], effect: wipes }"
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(wipe))
         #expect(report.violated.contains("every step that can lose data is approved first"))
@@ -93,7 +93,7 @@ import Testing
         #expect(!gated.violated.contains("every step that can lose data is approved first"))
     }
 
-    @Test func `a run that gives up without a word is found`() throws {
+    @Test func `a run that fails without a notification is found`() throws {
         let silent = try Prover(begin: ["ensemble": [.up]]).report(
             on: """
                 runbook: sample
@@ -109,7 +109,7 @@ import Testing
     }
 
     // The checker rejects such a runbook, but stored plans may predate that rule.
-    @Test func `a message without a channel tells nobody`() throws {
+    @Test func `a message without a channel is not a notification`() throws {
         var plan = try Prover.plan(
             """
             runbook: sample
@@ -137,7 +137,7 @@ import Testing
         )
     }
 
-    @Test func `order, passage and possibility are judged`() throws {
+    @Test func `ordering, must-pass and reachability properties are checked`() throws {
         let steps = """
               - id: look
                 when: "false"
@@ -160,7 +160,7 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    @Test func `what is in doubt is looked at before it is done again`() throws {
+    @Test func `a command in doubt must be checked before it is repeated`() throws {
         let steps = """
               - id: stop_one
                 run: { targets: "[ensemble[0]]", service: zookeeper, do: stop, repeat: never }
@@ -178,7 +178,7 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    @Test func `an engine that is back asks the receipt, and then nobody acts blindly`() throws {
+    @Test func `a resumed engine queries the receipt, so nothing is repeated unchecked`() throws {
         let steps = """
               - id: change
                 run: { targets: "[ensemble[0]]", command: [/opt/change], effect: changes }
@@ -191,7 +191,7 @@ import Testing
 
     // An operator's settlement resolves a doubt, even if the host later reports an unknown outcome. The command is in
     // doubt, the restarted engine queries the host again, and the operator answers first.
-    @Test func `what somebody has settled may be done again`() throws {
+    @Test func `a settled command may be repeated`() throws {
         let steps = """
               - id: start_one
                 run: { targets: "[ensemble[0]]", service: zookeeper, do: start }
@@ -201,7 +201,7 @@ import Testing
         #expect(!report.violated.contains("no command in doubt is repeated without a check"), "\(report.violated)")
     }
 
-    @Test func `two acts at once are seen, and one after the other is not`() throws {
+    @Test func `concurrent actions violate never together, and sequential ones do not`() throws {
         let property = "  - never: { together: [start_all, start_all] }"
         let wide = Self.start.replacing("size: 1", with: "size: 2")
         let report = try Prover(begin: ["ensemble": [.down]]).report(on: Prover.runbook(wide, properties: property))
@@ -215,7 +215,7 @@ import Testing
 
     // The end of one action does not end another action of the same step. A command is sent alongside two stops once a
     // probe shows that one has completed, while the other may still be running.
-    @Test func `an act is under way until it ends itself`() throws {
+    @Test func `an action counts as running until it ends`() throws {
         let steps = """
               - id: both
                 parallel:
@@ -240,7 +240,7 @@ import Testing
 
     // The leader is distinguished even if only a property reads it. All members are healthy, and no step reads which
     // one leads.
-    @Test func `what only a property reads is seen, too`() throws {
+    @Test func `a field that only a property reads is modelled too`() throws {
         let steps = """
               - id: restart
                 run: { targets: "[ensemble[0]]", service: zookeeper, do: restart }
@@ -253,7 +253,7 @@ import Testing
         #expect(together.areTracesReal)
     }
 
-    @Test func `the longest way is held against its limit, with the step that takes most of it`() throws {
+    @Test func `the longest path is checked against its limit, and the dominating step is named`() throws {
         let steps = "  - id: rest\n    pause: 10m\n  - id: rest_more\n    pause: 20m"
         let properties = "  - every_path: { ends_within: 29m }\n  - every_path: { ends_within: 33m }"
         let report = try Prover().report(on: Prover.runbook(steps, properties: properties))
@@ -262,7 +262,7 @@ import Testing
         #expect(report.dominating == "rest_more")
     }
 
-    @Test func `a way that only the run can measure has no bound, unless a deadline gives it one`() throws {
+    @Test func `a duration known only at run time is unbounded without a deadline`() throws {
         let steps = """
               - id: which
                 probe: { targets: ensemble, ssh: { command: [list-things] } }
@@ -280,7 +280,7 @@ import Testing
         #expect(try Prover().report(on: bounded).violated == [])
     }
 
-    @Test func `a search that reaches its limit decides nothing, and says so`() throws {
+    @Test func `a search that reaches its limit is reported as incomplete`() throws {
         var prover = Prover(faults: 1)
         prover.assumptions.stateLimit = 150
         let report = try prover.report(on: Prover.runbook(Self.start))
@@ -296,7 +296,7 @@ import Testing
         #expect(text.contains("explored by number of injected faults: "))
     }
 
-    @Test func `a search without memory left ends, and says how far it got`() throws {
+    @Test func `a search that runs out of memory stops and reports its progress`() throws {
         let text = Prover.runbook(Self.start)
         let verification = try Prover(faults: 2, lies: 2, crashes: 2).verification(of: text)
         let whole = verification.explore()

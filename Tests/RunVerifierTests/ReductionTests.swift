@@ -39,7 +39,7 @@ import Testing
     // Reduction loses no violation, outcome or step. The test verifies shipped runbooks, with and without their guards,
     // on small clusters, with and without reduction.
     @Test(arguments: ["zookeeper_quorum_loss", "rolling_restart_kafka", "cascade_failure", "restart_service"])
-    func `verdicts on shipped runbooks are the same without it`(name: String) throws {
+    func `verdicts on shipped runbooks are the same without reduction`(name: String) throws {
         let plan = try Prover.plan(Prover.shipped(name))
         var broken = plan
         for region in broken.regions.indices {
@@ -59,7 +59,7 @@ import Testing
     // stops and starts a broker, whose start fails if the quorum is lost meanwhile. It is tested with and without a
     // guard.
     @Test(arguments: ["", "\n    require: size(ensemble.filter(n, n.serving)) >= quorum(ensemble)"])
-    func `members are tried against brokers that start`(guardrail: String) throws {
+    func `member faults are interleaved with starting brokers`(guardrail: String) throws {
         let text = """
             runbook: sample
             title: A sample
@@ -122,7 +122,7 @@ import Testing
         ("zookeeper_member_lost", 1, 3_400, 2_500), ("rolling_restart_zookeeper", 1, 6_100, 4_500),
         ("under_replicated_partitions", 1, 67_000, 31_000),
     ])
-    func `shipped runbooks are explored to the end within so many states`(
+    func `shipped runbooks are fully explored within a state budget`(
         name: String,
         faults: Int,
         limit: Int,

@@ -29,14 +29,14 @@ import Testing
         ("targets: \"[ensemble[2]]\", zookeeper: { ask: [mntr] }", "r.synced_followers == 1"),
         (brokers, "r.alive_brokers == 2 && r.broker_id == 1"), (brokers, "r.latency < duration('1s')"),
     ])
-    func `an act behind a field is judged, and the simulator agrees`(probe: String, condition: String) throws {
+    func `an action guarded by a field is checked, and the simulator agrees`(probe: String, condition: String) throws {
         let report = try Prover(faults: 1, begin: ["ensemble": [.up]]).report(on: Self.runbook(probe, condition))
         #expect(report.violated.contains { $0.contains("approv") }, "\(report.violated)")
         #expect(report.areTracesReal)
     }
 
     // A broker answers within a millisecond in a proof, and within three in the simulator.
-    @Test func `where the two worlds part, that is said`() throws {
+    @Test func `a divergence between the verifier and the simulator is reported`() throws {
         let report = try Prover().report(on: Self.runbook(Self.brokers, "r.latency < duration('2ms')"))
         #expect(report.firstTrace?.otherwiseSimulated == "the run ends as succeeded, but in the search it is at 'move'")
     }

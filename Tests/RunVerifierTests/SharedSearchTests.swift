@@ -30,7 +30,7 @@ import Testing
     // Counts, verdicts and counterexamples do not depend on thread timing. A runbook without its guards is searched by
     // one thread in order, in reverse order, and by two threads.
     @Test(arguments: ["rolling_restart_zookeeper", "restart_service"])
-    func `counts, verdicts and ways are the same whoever helps`(name: String) throws {
+    func `counts, verdicts and counterexamples do not depend on the number of workers`(name: String) throws {
         var plan = try Prover.plan(Prover.shipped(name))
         for region in plan.regions.indices {
             for state in plan.regions[region].states.indices {

@@ -37,7 +37,7 @@ import Testing
         #expect(store.bytesPerState < 100)
     }
 
-    @Test func `states in one slot are told apart`() {
+    @Test func `states with colliding hashes are distinguished`() {
         var store = StateStore<Crowded>()
         for value in 0..<50 {
             _ = store.add(Crowded(value: UInt64(value)), price: 0, parent: nil, choice: 0) { _, _ in true }
@@ -46,7 +46,7 @@ import Testing
         #expect(store.add(Crowded(value: 49), price: 0, parent: nil, choice: 0) { _, _ in true } == nil)
     }
 
-    @Test func `a state comes again only at a price that none before covers`() {
+    @Test func `a state is revisited only at a cost that no earlier visit covers`() {
         var store = StateStore<Number>()
         let isCheaper: (UInt16, UInt16) -> Bool = { old, new in old <= new }
         #expect(store.add(Number(value: 1), price: 5, parent: nil, choice: 0, isCovered: isCheaper) == 0)

@@ -28,7 +28,7 @@ import Testing
         try prover.report(on: text).text(of: Prover.plan(text), took: .seconds(1))
     }
 
-    @Test func `of an act that no path decides nothing is proved, and the report says so`() throws {
+    @Test func `nothing is proved about an unreachable action, and the report says so`() throws {
         let text = Prover.runbook(
             Self.chosen,
             properties: """
@@ -45,7 +45,7 @@ import Testing
         #expect(shown.contains("? 'which' before 'halt': not checked: 'halt' (line 12) never sent its command"))
     }
 
-    @Test func `what a program may print can be assumed, and then its harm is found`() throws {
+    @Test func `assuming a command's output reveals the harm behind it`() throws {
         let head = "assume: { prints: [\"zk1,zk2,zk3\"] }"
         let report = try Prover(begin: ["ensemble": [.up]]).report(on: Prover.runbook(Self.chosen, head: head))
         #expect(report.violated == ["the run never breaks a quorum"])
@@ -56,7 +56,7 @@ import Testing
 
     // A shipped runbook whose targets come from a program's output is really verified. The test makes it continue after
     // a denial, and expects a counterexample with that denial.
-    @Test func `a mistake behind what a program prints is found`() throws {
+    @Test func `a bug that depends on a command's output is found`() throws {
         let old = "    if_failed: hand_over\n  # The approval can take"
         let original = try Prover.shipped("under_replicated_partitions")
         try #require(original.contains(old), "the runbook has changed: plant the mistake anew")
@@ -96,7 +96,7 @@ import Testing
     }
 
     @Test(arguments: [("> 100", true), ("> 100 && int(steps.lag.results[0].stdout) < 100", false)])
-    func `a number that is printed is tried on both sides of what it is compared with`(
+    func `a printed number is tried on both sides of its comparison`(
         condition: String,
         isPossible: Bool
     ) throws {
@@ -117,7 +117,7 @@ import Testing
         #expect(report.violated.isEmpty == isPossible)
     }
 
-    @Test func `an order of steps that do not act is judged when the second is at work`() throws {
+    @Test func `an order of steps without actions is checked when the second one runs`() throws {
         let ask = "  - { id: ask, approve: { message: Go on?, from: [role:sre], timeout: 5m, on_timeout: refused } }"
         let look = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
         let order = "  - before: { first: look, then: ask }"
@@ -131,7 +131,7 @@ import Testing
         #expect(try prover.report(on: Prover.runbook("\(skipped)\n\(look)", properties: order)).violated == [])
     }
 
-    @Test func `a channel that no step tells is named with those that there are`() throws {
+    @Test func `a channel that no step notifies is reported with the available channels`() throws {
         let steps = "  - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }"
         let shown = try Self.shown(Prover.runbook(steps, properties: "  - every_path: { notifies: oncal }"))
         #expect(shown.contains("✗ no step notifies 'oncal'; the runbook notifies oncall"), "\(shown)")
@@ -141,7 +141,7 @@ import Testing
         "never: { step: look, unless: \"ensemble.all(n, n.serving)\" }",
         "never: { together: [look, halt] }", "after_in_doubt: { step: look, do: halt }",
     ])
-    func `a property of acts that is about a step without any is no property`(property: String) throws {
+    func `a command property about a step without commands is refused`(property: String) throws {
         let steps = """
               - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }
               - { id: halt, run: { targets: "[ensemble[0]]", service: zookeeper, do: start }, timeout: 1m }
@@ -168,7 +168,7 @@ import Testing
     }
 
     @Test(arguments: ["kafka_broker", "zookeeper"])
-    func `two of three copies may go, and not the third`(role: String) throws {
+    func `two of three copies may be wiped, but not the third`(role: String) throws {
         let prover = Prover(begin: ["nodes": [.up]])
         let loss = "the run never loses or forks data"
         #expect(try !prover.report(on: Self.wipe(role, 2)).violated.contains(loss))
@@ -181,7 +181,7 @@ import Testing
 
 // A counterexample shows where and when each event happens, and starts with no more failures than it needs.
 @Suite struct TraceWordTests {
-    @Test func `steps of a called runbook are told with its name`() throws {
+    @Test func `steps of a called runbook are reported with its name`() throws {
         let called = """
             runbook: called
             targets: { ensemble: { role: zookeeper } }
@@ -209,7 +209,7 @@ import Testing
         #expect(report.text(of: plan, took: .seconds(1)).contains("called, line 4"))
     }
 
-    @Test func `a deadline passes when the runbook says that it does`() throws {
+    @Test func `a deadline expires at the configured time`() throws {
         let text = Prover.runbook(
             """
               - { id: rest, pause: 6m }
@@ -225,7 +225,7 @@ import Testing
         #expect(trace.lines.allSatisfy { $0.at < Instant(milliseconds: 700_000) })
     }
 
-    @Test func `a beginning has no more trouble than the way needs`() throws {
+    @Test func `a counterexample's initial state has no unnecessary faults`() throws {
         let text = Prover.runbook(
             """
               - { id: look, probe: { targets: ensemble, zookeeper: { ask: [srvr] } } }
@@ -245,7 +245,7 @@ import Testing
         #expect(trace.lines.first?.text.contains(";") == false, "\(trace.lines.map(\.text))")
     }
 
-    @Test func `a condition that does not hold in truth is told with what is the matter`() throws {
+    @Test func `a violated condition is explained with the actual cluster state`() throws {
         let condition = "size(ensemble.filter(n, n.serving)) >= quorum(ensemble)"
         let text = """
             runbook: truth

@@ -58,7 +58,7 @@ import Testing
             "r.text == 'UP'", "r.value > 2 && r.value < 2"
         ),
     ])
-    func `what is measured may be anything`(probe: String, first: String, second: String, never: String) throws {
+    func `a measured value may take any value`(probe: String, first: String, second: String, never: String) throws {
         func ways(_ conditions: [String]) -> String {
             conditions.enumerated().map { number, condition in
                 "      - { when: \"steps.look.results.all(r, \(condition))\", next: way\(number) }"
@@ -89,7 +89,7 @@ import Testing
         #expect(impossible == ["the run can end as succeeded"], "\(text)")
     }
 
-    @Test func `a request that loses data needs somebody's leave`() throws {
+    @Test func `a request that loses data needs an approval`() throws {
         let request = """
               - id: promote
                 request: { method: POST, url: "http://control/promote", effect: promotes }
@@ -114,7 +114,7 @@ import Testing
         #expect(report.areTracesReal)
     }
 
-    @Test func `what a called runbook does is proved with its caller`() throws {
+    @Test func `a called runbook is verified together with its caller`() throws {
         let called = """
             runbook: called
             targets:
@@ -176,7 +176,7 @@ import Testing
         """
     }
 
-    @Test func `what was done is undone on the way to a failure`() throws {
+    @Test func `actions are undone on the path to a failure`() throws {
         let undone = "  - at_most: { down_by_us: 0, of: apps }\n  - possible: { ends: escalated }"
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
         let report = try prover.report(on: Self.undoing(properties: undone))
@@ -189,14 +189,14 @@ import Testing
 
     // Pending undos are part of the state. Undoing on one node and on two continue differently, so a search with more
     // nodes has more states to distinguish.
-    @Test func `ways through an undoing are carried out again as they were found`() throws {
+    @Test func `paths through a rollback replay as they were found`() throws {
         let prover = Prover(faults: 1, crashes: 1, nodes: ["apps": 2], begin: ["apps": [.up]])
         let walked = try prover.verification(of: Self.undoing()).walkedAgain(every: 3)
         #expect(walked.ways > 20)
         #expect(walked.differing.first == nil)
     }
 
-    @Test func `people who only agree never refuse`() throws {
+    @Test func `approvers who are assumed to approve never deny`() throws {
         let text = """
             runbook: gate
             properties:
@@ -216,7 +216,7 @@ import Testing
         #expect(try prover.report(on: text).violated.contains("the run can end as succeeded"))
     }
 
-    @Test func `a step that a given parameter leaves out is named, and a step that nothing comes to is a violation`()
+    @Test func `a step excluded by a parameter is named, and an unreachable step is a violation`()
         throws
     {
         let text = """
@@ -247,7 +247,7 @@ import Testing
         )
     }
 
-    @Test func `what a runbook assumes is assumed, and an option goes before it`() throws {
+    @Test func `a runbook's assumptions apply, and an option overrides them`() throws {
         let text = """
             runbook: gate
             assume: { faults: 0, lies: 2, cancels: 1, approvals: denied, prints: yes }
@@ -276,7 +276,7 @@ import Testing
         ("kraft_quorum_loss", 29),
         ("under_replicated_partitions", 7), ("broker_disk_full", 71), ("multi_dc_failback", 23),
     ])
-    func `a fresh machine is everywhere what the search had it to be`(runbook: String, stride: Int) throws {
+    func `replaying a path on a fresh machine matches the search at every step`(runbook: String, stride: Int) throws {
         var prover = MutantTests.prover(runbook)
         prover.assumptions.faults = 1
         prover.assumptions.lies = 1
@@ -291,7 +291,7 @@ import Testing
     // A false probe answer is the same in the search, which abstracts unread member data, and in the counterexample.
     // The runbook reads no member data, and fails only when a member is silent, which is the last of its possible
     // appearances.
-    @Test func `a way that needs a silent member is shown`() throws {
+    @Test func `a counterexample that needs an unresponsive member is shown`() throws {
         let steps = """
               - id: who
                 choose:

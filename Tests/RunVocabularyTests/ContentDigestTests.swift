@@ -27,7 +27,7 @@ import Testing
         #expect(ContentDigest(of: Array(text.utf8)).description == "sha256:\(digest)")
     }
 
-    @Test func `it does not matter in which pieces bytes arrive`() {
+    @Test func `a digest is independent of chunk boundaries`() {
         for length in [0, 1, 55, 56, 63, 64, 65, 119, 120, 127, 128, 300] {
             let bytes = (0..<length).map { UInt8(truncatingIfNeeded: $0) }
             let whole = ContentDigest(of: bytes)
@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    @Test func `a digest reads back what it writes`() throws {
+    @Test func `a digest round-trips through text`() throws {
         let digest = ContentDigest(of: "abc".utf8)
         #expect(ContentDigest(digest.description) == digest)
         #expect(digest.short == "ba7816bf8f01")
@@ -58,7 +58,7 @@ import Testing
         "sha256:BA7816BF8F01CFEA414140DE5DAE2223B00361A396177A9CB410FF61F20015AD",
         "sha256:ga7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",
     ])
-    func `anything else is no digest`(text: String) {
+    func `an invalid digest is refused`(text: String) {
         #expect(ContentDigest(text) == nil)
         #expect(throws: DecodingError.self) { try JSONDecoding.decode(ContentDigest.self, from: .string(text)) }
     }

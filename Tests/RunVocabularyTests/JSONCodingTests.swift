@@ -33,7 +33,7 @@ import Testing
         var digest = ContentDigest(of: [])
     }
 
-    @Test func `a record comes back as it was`() throws {
+    @Test func `a record round-trips`() throws {
         var record = Record()
         record.events.append(.nested(.failed("deep", after: nil)))
         let json = try JSONEncoding.encode(record)
@@ -64,7 +64,7 @@ import Testing
         var b: Int
     }
 
-    @Test func `a dictionary with keys that are no strings is sorted in pairs`() throws {
+    @Test func `a dictionary with non-string keys is encoded as sorted pairs`() throws {
         let table = [Pair(a: 2, b: 1): "two", Pair(a: 1, b: 2): "one", Pair(a: 1, b: 1): "zero"]
         let json = try JSONEncoding.encode(table)
         #expect(json == [["a": 1, "b": 1], "zero", ["a": 1, "b": 2], "one", ["a": 2, "b": 1], "two"])
@@ -76,17 +76,17 @@ import Testing
         (Duration(secondsComponent: 1, attosecondsComponent: 1), "1.000000000000000001s"),
         (.seconds(1_000_000_000_000), "1000000000000s"), (.milliseconds(-1_500), "-1.5s"),
     ])
-    func `durations say their unit and lose nothing`(duration: Duration, text: String) throws {
+    func `durations are encoded losslessly with their unit`(duration: Duration, text: String) throws {
         #expect(try JSONEncoding.encode(duration) == .string(text))
         #expect(try JSONDecoding.decode(Duration.self, from: .string(text)) == duration)
     }
 
     @Test(arguments: ["", "s", "-s", "90", "1.s", ".5s", "1e3s", "1.0000000000000000001s", "+1s", "--1s", "1m"])
-    func `what is no duration is refused`(text: String) {
+    func `an invalid duration is refused`(text: String) {
         #expect(throws: DecodingError.self) { try JSONDecoding.decode(Duration.self, from: .string(text)) }
     }
 
-    @Test func `doubles beyond JSON come back`() throws {
+    @Test func `infinity and NaN round-trip`() throws {
         let json = try JSONEncoding.encode([Double.infinity, -.infinity, .nan, 3])
         let values = try JSONDecoding.decode([Double].self, from: json)
         #expect(values[0] == .infinity && values[1] == -.infinity && values[2].isNaN && values[3] == 3)
@@ -112,13 +112,13 @@ import Testing
         (#"{"steps":{}}"#, "steps: expected an array, found an object"),
         (#"[]"#, "expected an object, found an array"),
     ])
-    func `a mismatch names its place`(text: String, message: String) throws {
+    func `a type mismatch names its path`(text: String, message: String) throws {
         let json = try JSON(parsing: text)
         let error = #expect(throws: DecodingError.self) { try JSONDecoding.decode(Plan.self, from: json) }
         #expect(error.map(JSONDecoding.message) == message)
     }
 
-    @Test func `kinds are never converted`() {
+    @Test func `types are never coerced`() {
         #expect(throws: DecodingError.self) { try JSONDecoding.decode(Bool.self, from: 1) }
         #expect(throws: DecodingError.self) { try JSONDecoding.decode(String.self, from: 1) }
         #expect(throws: DecodingError.self) { try JSONDecoding.decode(Int.self, from: "1") }

@@ -32,7 +32,7 @@ import Testing
         #expect(String(decoding: json.canonicalBytes, as: UTF8.self) == #"{"":6,"Z":3,"z":2,"é":1,"～":5,"😀":4}"#)
     }
 
-    @Test func `the pretty form is for people`() {
+    @Test func `the pretty form is indented`() {
         let json: JSON = ["a": [1, ["b": []]], "c": [:], "d": " "]
         #expect(
             json.prettyText == """
@@ -56,7 +56,7 @@ import Testing
         ("-9223372036854775808", .int(.min)), ("9223372036854775808", .double(9_223_372_036_854_775_808)),
         ("1.0", .double(1)), ("1e2", .double(100)), ("5e-324", .double(.leastNonzeroMagnitude)), ("1E+2", .double(100)),
     ])
-    func `whole numbers stay whole as long as 64 bits hold them`(text: String, value: JSON) throws {
+    func `integers stay integers while they fit in 64 bits`(text: String, value: JSON) throws {
         #expect(try JSON(parsing: text) == value)
         #expect(try JSON(parsing: value.text) == value)
     }
@@ -75,7 +75,7 @@ import Testing
         ("\"\\u12g4\"", 5), ("\"\\ud800\"", 1), ("\"\\ud800\\u0041\"", 1), ("\"\\udc00\"", 1), ("1 2", 2),
         ("{\"a\":1,\"b\":2,\"a\":3}", 13), ("\u{FEFF}1", 0), ("[1]//", 3),
     ])
-    func `what is not JSON is refused where it starts to be wrong`(text: String, offset: Int) {
+    func `invalid JSON is refused at the offset of the error`(text: String, offset: Int) {
         let error = #expect(throws: JSONError.self) { try JSON(parsing: text) }
         #expect(error?.offset == offset, "\(text): \(error?.message ?? "")")
     }
@@ -92,7 +92,7 @@ import Testing
         #expect(try JSON(parsing: #""\ud83d\uDE00""#) == "😀")
     }
 
-    @Test func `a name used twice is found in big objects too`() {
+    @Test func `a duplicate key is found in large objects too`() {
         let members = (0..<100).map { #""n\#($0)":0"# }.joined(separator: ",")
         #expect(throws: Never.self) { try JSON(parsing: "{\(members)}") }
         #expect(throws: JSONError.self) { try JSON(parsing: "{\(members),\"n7\":1}") }

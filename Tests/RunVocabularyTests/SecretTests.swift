@@ -9,7 +9,7 @@ import Testing
         let password = Secret("hunter2")
     }
 
-    @Test func `a secret is shown by none of the ways in which values are shown`() {
+    @Test func `no string conversion reveals a secret`() {
         let secret = Secret("hunter2")
         var dumped = ""
         dump(Holder(), to: &dumped)
@@ -22,7 +22,7 @@ import Testing
         #expect(Mirror(reflecting: secret).children.isEmpty)
     }
 
-    @Test func `a secret hands out its value and compares by it`() {
+    @Test func `a secret can be revealed and compares by value`() {
         #expect(Secret("hunter2").reveal() == "hunter2")
         #expect(Secret("a") == Secret("a"))
         #expect(Secret("a") != Secret("b"))

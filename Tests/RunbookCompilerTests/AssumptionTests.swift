@@ -24,7 +24,7 @@ import Testing
         """
     }
 
-    @Test func `what a proof assumes is part of the plan`() throws {
+    @Test func `verification assumptions are part of the plan`() throws {
         let text = Self.runbook(
             """
 
@@ -49,7 +49,7 @@ import Testing
         #expect(assumptions.prints == ["", "zk1,zk2"])
     }
 
-    @Test func `a plan that assumes nothing says nothing of it`() throws {
+    @Test func `a plan without assumptions omits them`() throws {
         #expect(try plan(of: Self.runbook("{}")).assumptions != nil)
         let silent = Self.runbook("{}").replacing("assume: {}\n", with: "")
         #expect(try plan(of: silent).assumptions == nil)
@@ -65,14 +65,14 @@ import Testing
             ("{ begin: { ensemble: [❶behind❶] } }", 650), ("{ begin: { brokers: [up, ❶lost❶] } }", 650),
         ] as [(String, UInt16)]
     )
-    func `a wrong assumption is refused where it stands`(assume: String, code: UInt16) {
+    func `an invalid assumption is refused at its position`(assume: String, code: UInt16) {
         let source = MarkedSource(Self.runbook(assume))
         let diagnostics = compile(source).diagnostics
         #expect(diagnostics.map(\.code.number) == [code])
         #expect(diagnostics.first?.span == source["❶"])
     }
 
-    @Test func `the page about assumptions shows the mistake, and its cure`() throws {
+    @Test func `the page about assumptions shows the error and its fix`() throws {
         let page = try String(
             contentsOf: DiagnosticPageTests.folder.appending(path: "RB0650.md"),
             encoding: .utf8

@@ -30,7 +30,7 @@ import Testing
         #expect(self.codes(Self.runbook.replacing("succeeded }", with: "succeeded")) == [102, 105, 23])
     }
 
-    @Test func `steps that are missing only because of it are not`() {
+    @Test func `steps lost to a syntax error are not reported as missing`() {
         let text = Self.runbook.replacing("titel", with: "title").replacing(
             "pause: 10",
             with: "pause: 10s\n    next: look"
@@ -38,7 +38,7 @@ import Testing
         #expect(self.codes(text.replacing("    pause: 5s", with: "\tpause: 5s")) == [21])
     }
 
-    @Test func `names that stand nowhere are told`() {
+    @Test func `undefined names are still reported`() {
         let text = Self.runbook.replacing("titel", with: "title").replacing(
             "pause: 10",
             with: "pause: 10s\n    next: rst"
@@ -47,7 +47,7 @@ import Testing
         #expect(self.codes(text.replacing("    pause: 5s", with: "    pause: 5s\n    title: a\n    title: b")) == [13])
     }
 
-    @Test func `what may follow from a key that is there twice is noted beside it`() throws {
+    @Test func `possible consequences of a duplicate key are attached as notes`() throws {
         let text = Self.runbook.replacing("titel", with: "title")
             .replacing("pause: 10", with: "pause: 10s\n    next: nowhere")
             .replacing("    pause: 5s", with: "    pause: 5s\n    pause: 6s")
@@ -56,14 +56,14 @@ import Testing
         #expect(try #require(found.first).notes.map(\.message) == ["first given here", "there is no step 'nowhere'"])
     }
 
-    @Test func `a key that nobody knows may have led to a step`() {
+    @Test func `an unknown key suppresses the unreachable-step error`() {
         let text = Self.runbook.replacing("titel", with: "title")
             .replacing("pause: 10", with: "pause: 10s\n    next: done\n  - id: other\n    pause: 1s")
         #expect(self.codes(text) == [203])
         #expect(self.codes(text.replacing("pause: 5s", with: "pause: 5s\n    afterwards: other")) == [102])
     }
 
-    @Test func `each broken text is told once, however often the rest is read`() {
+    @Test func `each syntax error is reported once, however often the rest is parsed`() {
         let text = Self.runbook.replacing("titel: Mend it", with: "title: Mend: it").replacing(
             "pause: 10",
             with: "title: \"abc"
@@ -71,7 +71,7 @@ import Testing
         #expect(self.codes(text) == [25, 24])
     }
 
-    @Test func `a command that is one text lacks what it lacks`() {
+    @Test func `a command given as one string is still checked for missing keys`() {
         let act = "run: { local: true, command: rm -rf /x }"
         #expect(self.codes("runbook: mend\nsteps:\n  - id: act\n    \(act)\n") == [228, 101])
     }
@@ -82,7 +82,7 @@ import Testing
         #expect(self.codes("runbook: mend\nsteps:\n\(steps)\(tell)") == [307])
     }
 
-    @Test func `what is no runbook is not read as one`() {
+    @Test func `a file that is not a runbook is not parsed as one`() {
         #expect(self.codes("cluster:\n  name: here\npeople:\n\t- { name: ada }\nstore: { folder: /tmp }\n") == [21])
     }
 }

@@ -9,7 +9,7 @@ import Testing
 @Suite struct ClassicMistakesTests {
     // An author sees all errors at once, each at its location, with no false reports. The file contains one of each
     // common mistake.
-    @Test func `the usual mistakes in one file are each told once, in the order of the file`() {
+    @Test func `common errors in one file are each reported once, in source order`() {
         expectProblems(
             [102, 101, 105, 303, 103, 207, 201, 203, 204],
             in: """
@@ -45,7 +45,7 @@ import Testing
         )
     }
 
-    @Test func `what the parser finds and what the compiler finds come in one order`() {
+    @Test func `parser and compiler diagnostics are sorted together`() {
         let source = MarkedSource(
             """
             runbook: mend

@@ -53,7 +53,7 @@ import Testing
             .filter { (100..<500).contains($0.number) }.sorted { $0.number < $1.number }
     }()
 
-    @Test func `there are pages`() {
+    @Test func `diagnostic pages are found`() {
         #expect(!Self.codes.isEmpty)
     }
 

@@ -44,7 +44,7 @@ import Testing
     ]
 
     @Test(arguments: mild)
-    func `an effect that is too mild for a command that is known`(command: String, effect: String, name: String) {
+    func `an understated effect of a known command is reported`(command: String, effect: String, name: String) {
         let source = MarkedSource(
             runbook("  - id: act\n    run: { targets: brokers, command: \(command), effect: ❶\(effect)❶ }")
         )
@@ -55,7 +55,7 @@ import Testing
     }
 
     // A runbook cannot disable an effect-based guard by declaring a milder effect.
-    @Test func `a command that is known counts as what it is`() throws {
+    @Test func `a known command gets its actual effect`() throws {
         func effects(_ verb: String) throws -> (said: EffectClass?, full: EffectClass?) {
             let compiled = compile(MarkedSource(runbook("  - id: act\n    \(verb)")))
             let action = try #require(compiled.plan?[Plan.main].states.first?.action)
@@ -72,7 +72,7 @@ import Testing
         #expect(try effects(request) == (.reads, .changes))
     }
 
-    @Test func `a script is read command by command, and its place is the command's`() {
+    @Test func `a script is checked command by command, at each command's position`() {
         expectProblem(
             402,
             "'systemctl stop' stops something, but the step declares the effect 'changes'",
@@ -100,12 +100,12 @@ import Testing
         "[systemctl, kill, --signal=QUIT, kafka]", "[ssh, b1, systemctl, is-active, kafka]", "[ssh, b1]",
         "[echo, systemctl, stop]", "[rm, -rf, /tmp/scratch]", "[dd, if=/dev/sda, of=/dev/null]", "[zkCli.sh, ls, /]",
     ])
-    func `a command that only looks is left alone`(command: String) throws {
+    func `a read-only command is not reported`(command: String) throws {
         _ = try plan(of: runbook("  - id: act\n    run: { targets: brokers, command: \(command), effect: reads }"))
         _ = try plan(of: runbook("  - id: act\n    probe: { targets: brokers, ssh: { command: \(command) } }"))
     }
 
-    @Test func `a loop of the shell and a host in between hide nothing`() {
+    @Test func `commands inside shell loops and ssh calls are checked`() {
         let script = "for host in b1 b2; do ❷ssh $host systemctl stop kafka❷; done"
         expectProblem(
             402,
@@ -117,7 +117,7 @@ import Testing
         )
     }
 
-    @Test func `a request that does more than its step says`() throws {
+    @Test func `a request with an understated effect is reported`() throws {
         func request(_ method: String, _ path: String, _ effect: String) -> String {
             let url = "❷\"http://control:9090/kafkacruisecontrol/\(path)\"❷"
             return runbook("  - id: act\n    request: { method: \(method), url: \(url), effect: ❶\(effect)❶ }")
@@ -135,7 +135,7 @@ import Testing
         _ = try plan(of: request("POST", "pause_sampling?dryrun=false", "changes"))
     }
 
-    @Test func `a probe that changes something is an error wherever it stands`() {
+    @Test func `a probe that changes something is an error in any position`() {
         let act = "ssh: { command: [❶systemctl, restart, kafka❶] }"
         expectProblems([405], in: runbook("  - id: look\n    probe: { targets: brokers, \(act) }"))
         expectProblems(
@@ -154,7 +154,7 @@ import Testing
         )
     }
 
-    @Test func `errors elsewhere hide nothing that is said of a command alone`() {
+    @Test func `errors elsewhere do not suppress command rules`() {
         let hard = "  - id: act\n    run: { targets: brokers, script: pkill -9 java, effect: stops }\n"
         func codes(_ steps: String) -> [UInt16] {
             compile(MarkedSource(runbook(steps))).diagnostics.map(\.code.number)
@@ -164,7 +164,7 @@ import Testing
         #expect(codes("\(hard)    if_failed: nowhere\n  - id: rest\n    pause: 10") == [201, 105])
     }
 
-    @Test func `SIGKILL after SIGTERM is in order, SIGKILL alone is not`() throws {
+    @Test func `SIGKILL is accepted only after SIGTERM`() throws {
         let gentle = "script: pkill -f kafka.Kafka; sleep 300; pkill -9 -f kafka.Kafka, effect: stops"
         _ = try plan(of: runbook("  - id: act\n    run: { targets: brokers, \(gentle) }"))
         let hard = "script: ❶pkill -9 -f kafka.Kafka❶, effect: stops"
@@ -173,7 +173,7 @@ import Testing
 
     // MARK: Order
 
-    @Test func `one at a time is meant for members of a cluster, and for what takes them down`() throws {
+    @Test func `the one-at-a-time rule applies to disruptive actions on cluster members`() throws {
         _ = try plan(
             of: runbook(
                 "  - id: act\n    run: { targets: ensemble, service: zookeeper, do: start, batch: { size: 3 } }"
@@ -191,7 +191,7 @@ import Testing
         )
     }
 
-    @Test func `acts under a require go one at a time whatever the size, so they are no several at once`() throws {
+    @Test func `actions with a require run one at a time regardless of the batch size`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -204,7 +204,7 @@ import Testing
         )
     }
 
-    @Test func `a loop that restarts needs a look behind the restart`() throws {
+    @Test func `a loop that restarts needs a check after the restart`() throws {
         let order = "ensemble.sortBy(n, n.mode == 'leader')"
         let loop = "  - id: each\n    for_each: { as: node, in: \"\(order)\" }\n    steps:\n"
         let restart = "      - id: %restart%\n        run: { targets: \"[node]\", service: zookeeper, do: restart }\n"
@@ -219,7 +219,7 @@ import Testing
     static let gate =
         "  - id: ask\n    approve: { message: m, from: [role:sre], timeout: 5m, on_timeout: refused }\n    if_refused: done\n"
 
-    @Test func `a copy counts only if nothing leads around it`() {
+    @Test func `a backup counts only if no path bypasses it`() {
         expectProblems(
             [420],
             in: runbook(
@@ -234,7 +234,7 @@ import Testing
         )
     }
 
-    @Test func `a look behind the gate, or a requirement, makes an act fresh`() throws {
+    @Test func `a probe after the gate, or a require, makes an action's facts fresh`() throws {
         let look = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }\n"
         let act =
             "  - id: act\n    run: { targets: \"%steps.look.results%.map(r, r.target)\", service: zookeeper, do: stop }\n"
@@ -247,7 +247,7 @@ import Testing
         _ = try plan(of: runbook(Self.gate + look + plain))
     }
 
-    @Test func `what was seen before the gate is as old under another name`() throws {
+    @Test func `results from before the gate stay stale when assigned to a variable`() throws {
         let look = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }\n"
         let name = """
               - id: name
@@ -261,7 +261,7 @@ import Testing
         _ = try plan(of: runbook(Self.gate + look + name + act.replacing("❶", with: "")))
     }
 
-    @Test func `a loop over what was seen before the gate looks again at each element`() throws {
+    @Test func `a loop over results from before the gate must recheck each element`() throws {
         let look = "  - id: look\n    probe: { targets: ensemble, zookeeper: { ask: [srvr] } }\n"
         func loop(_ guarding: String) -> String {
             """
@@ -286,7 +286,7 @@ import Testing
 
     // MARK: Time
 
-    @Test func `a broker has time to stop however it is told to`() throws {
+    @Test func `a broker needs time to shut down, however it is stopped`() throws {
         func act(_ command: String, _ timeout: String = "") -> String {
             runbook("  - id: act\n    run: { targets: \"[brokers[0]]\", \(command) }\(timeout)")
         }
@@ -302,13 +302,13 @@ import Testing
         _ = try plan(of: act("command: [pkill, -f, kafka.Kafka], effect: stops"))
     }
 
-    @Test func `restarts have a number, not only a time`() throws {
+    @Test func `restarts need a count limit, not only a time limit`() throws {
         let act = "  - id: act\n    run: { targets: \"[ensemble[0]]\", service: zookeeper, do: restart }\n    retry: "
         expectProblems([441], in: runbook(act + "{ within: ❶10d❶ }"))
         _ = try plan(of: runbook(act + "{ within: 10d, attempts: 3 }"))
     }
 
-    @Test func `a wait may fail before the first act, too`() throws {
+    @Test func `a wait may fail before the first action too`() throws {
         let wait = "wait: { targets: ensemble, zookeeper: { ask: [srvr] }, until: result.serving }\n    timeout: 2m\n"
         let act = "  - id: act\n    run: { targets: ensemble, service: zookeeper, do: start }"
         expectProblem(
@@ -321,7 +321,7 @@ import Testing
         _ = try plan(of: runbook("  - id: ready\n    \(wait)"))
     }
 
-    @Test func `a wait in a branch ends where the step around it leads`() throws {
+    @Test func `a wait in a branch follows the enclosing step's route`() throws {
         func both(_ route: String, _ end: String) -> String {
             runbook(
                 """
@@ -347,7 +347,7 @@ import Testing
         _ = try plan(of: both("    if_failed: tell\n    next: done", end).replacing("❶", with: ""))
     }
 
-    @Test func `a copy may be read back by a step of its own`() throws {
+    @Test func `a separate step may verify a backup`() throws {
         func wipe(_ command: String) -> String {
             runbook(
                 """
@@ -371,7 +371,7 @@ import Testing
         expectProblems([421], in: wipe("check-data, /var/lib/zookeeper"))
     }
 
-    @Test func `a step has no more time than its deadline and the run's`() throws {
+    @Test func `a step's time is bounded by its deadline and the run's`() throws {
         let gate = "  - id: ask\n    approve: { message: m, from: [role:sre], timeout: ❶2h❶, on_timeout: refused }\n"
         expectProblem(
             451,
@@ -385,7 +385,7 @@ import Testing
         _ = try plan(of: runbook(gate.replacing("❶", with: ""), head: "deadline: 3h"))
     }
 
-    @Test func `an undo needs somebody who undoes`() throws {
+    @Test func `an undo that can never run is reported`() throws {
         let act = "  - id: act\n    run: { targets: ensemble, command: [a], effect: changes }\n"
         let undo = "    ❶undo❶: { run: { command: [b], effect: changes } }"
         expectProblems([450], in: runbook(act + undo))
@@ -409,7 +409,7 @@ import Testing
 
     // MARK: Called runbooks
 
-    @Test func `a runbook that is called looks, asks and takes down as if its steps stood here`() throws {
+    @Test func `the rules see a called runbook's steps as if they were inlined`() throws {
         let order = "ensemble.sortBy(n, n.mode == 'leader')"
         let loop = "  - id: roll\n    for_each: { as: node, in: \"\(order)\", serial: 3 }\n"
         let call = "    steps:\n      - id: one\n        call: { runbook: restart_and_wait }\n"
@@ -421,7 +421,7 @@ import Testing
         #expect(codes(wipe).contains(401) && !codes(gate + wipe).contains(401))
     }
 
-    @Test func `branches that call what takes members down take them down together`() {
+    @Test func `parallel calls of a disruptive runbook count as concurrent`() {
         let branches = """
               - id: both
                 parallel:
@@ -432,7 +432,7 @@ import Testing
         expectProblems([415], in: runbook(branches))
     }
 
-    @Test func `a choice behind a gate rests on what was seen before it as an act does`() {
+    @Test func `a choice after a gate uses stale results just as an action does`() {
         let steps = """
               - id: look
                 probe: { targets: ensemble, zookeeper: { ask: [srvr] } }
@@ -450,7 +450,7 @@ import Testing
         #expect(found.map(\.code.number) == [422], "\(found.map(\.message))")
     }
 
-    @Test func `members that are named are members, and a condition on others does not wait for them`() {
+    @Test func `named members count as members, and a condition on other nodes does not cover them`() {
         let all = "targets: { named: { nodes: [zk1, zk2, zk3] } }\nsteps:\n  - id: roll\n"
         let act = "    run: { targets: named, service: zookeeper, do: restart, batch: { size: 3 } }\n    timeout: 5m\n"
         let found = compile(MarkedSource("runbook: mend\n\(all)\(act)")).diagnostics.map(\.code.number)

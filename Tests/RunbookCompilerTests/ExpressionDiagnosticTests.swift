@@ -15,18 +15,18 @@ import Testing
         runbook("\(Self.look)\n  - id: rest\n    when: \(condition)\n    pause: 5s")
     }
 
-    @Test func `a slip of the pen`() {
+    @Test func `a syntax error in an expression is reported`() {
         expectProblems([301], in: self.guarded("size(ensemble) > ❶)❶"))
     }
 
-    @Test func `an expression nested beyond any sense`() {
+    @Test func `an expression that is nested too deeply is refused`() {
         let source = MarkedSource(
             self.guarded(String(repeating: "(", count: 500) + "1" + String(repeating: ")", count: 500))
         )
         #expect(compile(source).diagnostics.map(\.code.number) == [302])
     }
 
-    @Test func `a name that nothing has`() {
+    @Test func `an undefined name is reported`() {
         expectProblem(
             303,
             "unknown name 'ensembel'",
@@ -35,7 +35,7 @@ import Testing
         )
     }
 
-    @Test func `a field that nothing has`() {
+    @Test func `an undefined field is reported`() {
         let source = MarkedSource(self.guarded("ensemble.all(n, n.❶servin❶)"))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [304])
@@ -43,7 +43,7 @@ import Testing
         #expect(found.first?.help == "did you mean 'serving'?")
     }
 
-    @Test func `a step that is misspelt in an expression is told with the one that is meant`() {
+    @Test func `a misspelled step in an expression gets a suggestion`() {
         let source = MarkedSource(self.guarded("steps.❶lok❶.succeeded && steps.look.succeeded"))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [304])
@@ -51,30 +51,30 @@ import Testing
         #expect(found.first?.help == "did you mean 'look'?")
     }
 
-    @Test func `a function that nothing has`() {
+    @Test func `an undefined function is reported`() {
         expectProblems([305], in: self.guarded("❶qourum❶(ensemble) > 1"))
     }
 
-    @Test func `arguments that do not fit`() {
+    @Test func `mismatched arguments are reported`() {
         let source = MarkedSource(self.guarded("quorum(1) > 1"))
         #expect(compile(source).diagnostics.map(\.code.number) == [306])
     }
 
-    @Test func `a value where a condition should be`() {
+    @Test func `a condition that is not a boolean is reported`() {
         let source = MarkedSource(self.guarded("❶size(ensemble)❶"))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [307])
         #expect(found.first?.span == source["❶"])
     }
 
-    @Test func `a template that does not end`() {
+    @Test func `an unterminated template is reported`() {
         let source = MarkedSource(
             runbook("  - id: tell\n    notify: { channels: [oncall], message: 'took ${{ run.elapsed' }")
         )
         #expect(compile(source).diagnostics.map(\.code.number) == [308])
     }
 
-    @Test func `a type mistake in the third line of a folded scalar is pointed at in that line`() {
+    @Test func `a type error in the third line of a folded scalar points at that line`() {
         expectProblems(
             [304],
             in: self.guarded(
@@ -88,7 +88,7 @@ import Testing
         )
     }
 
-    @Test func `a mistake in a message is pointed at in the message`() {
+    @Test func `an error in a message points into the message`() {
         expectProblems(
             [304],
             in: runbook(
@@ -106,7 +106,7 @@ import Testing
 
     // MARK: Scopes
 
-    @Test func `a loop's steps see outwards, and nothing outside sees into a loop`() {
+    @Test func `a loop's steps see the outer scope, and are not visible outside`() {
         expectProblems(
             [304],
             in: runbook(
@@ -126,7 +126,7 @@ import Testing
         )
     }
 
-    @Test func `the lists at the end see the main steps, the main steps do not see them`() {
+    @Test func `on_failure and finally see the main steps, but not the reverse`() {
         expectProblems(
             [304],
             in: runbook("\(Self.look)\n    when: steps.❶tell❶.succeeded")
@@ -135,14 +135,14 @@ import Testing
         )
     }
 
-    @Test func `the head sees the selections and no steps`() {
+    @Test func `the header sees the selections and no steps`() {
         expectProblems(
             [303],
             in: runbook(Self.look, head: "triggers: [{ condition: ❶steps❶.look.succeeded && size(ensemble) > 1 }]")
         )
     }
 
-    @Test func `a value is seen after it is set`() {
+    @Test func `a variable is visible after it is set`() {
         expectProblems(
             [303],
             in: runbook(
@@ -162,7 +162,7 @@ import Testing
 
     // MARK: Fresh facts
 
-    @Test func `an expression knows whose facts it reads`() throws {
+    @Test func `an expression records which nodes' facts it reads`() throws {
         let plan = try plan(
             of: runbook(
                 """

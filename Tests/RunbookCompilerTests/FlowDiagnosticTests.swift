@@ -10,7 +10,7 @@ import Testing
 @Suite struct FlowDiagnosticTests {
     // MARK: Names
 
-    @Test func `a step that is misspelt is told with the one that is meant, and nothing follows from it`() {
+    @Test func `a misspelled step gets a suggestion and no follow-up errors`() {
         expectProblem(
             201,
             "there is no step 'drian'",
@@ -33,7 +33,7 @@ import Testing
         )
     }
 
-    @Test func `a step that is like no other is told with those there are`() {
+    @Test func `an unknown step without a close match lists the available steps`() {
         expectProblem(
             201,
             "there is no step 'zigzag'",
@@ -42,7 +42,7 @@ import Testing
         )
     }
 
-    @Test func `a route, a branch and a property name steps too`() {
+    @Test func `step names in routes, branches and properties are checked too`() {
         let source = MarkedSource(
             runbook(
                 """
@@ -111,7 +111,7 @@ import Testing
         )
     }
 
-    @Test func `two loops with one step's name are one mistake, even where it is read`() {
+    @Test func `a step id repeated in two loops is one error, even if it is referenced`() {
         expectProblems(
             [207],
             in: runbook(
@@ -135,7 +135,7 @@ import Testing
     }
 
     @Test(arguments: ["steps", "run", "cluster", "parameters", "result", "results", "target", "settings"])
-    func `a name of the language cannot be taken`(name: String) {
+    func `a reserved name cannot be used`(name: String) {
         expectProblem(
             205,
             "'\(name)' is a reserved name",
@@ -144,7 +144,7 @@ import Testing
         )
     }
 
-    @Test func `a selection's name cannot be taken by the language, nor hidden by a value or a loop`() {
+    @Test func `a selection's name cannot be reserved, or shadowed by a variable or a loop`() {
         expectProblem(
             205,
             "'steps' is a reserved name",
@@ -162,7 +162,7 @@ import Testing
         )
     }
 
-    @Test func `a property speaks of a selection that is there`() {
+    @Test func `a property must name an existing selection`() {
         expectProblem(
             208,
             "there is no selection 'ensembel'",
@@ -172,7 +172,7 @@ import Testing
     }
 
     @Test(arguments: ["{}", "{ nodes: [] }"])
-    func `a selection selects something`(body: String) {
+    func `a selection needs a criterion`(body: String) {
         expectProblem(
             209,
             "selection 'all' has no criteria",
@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test(arguments: ["❶parameters.host❶", "[a, ❶parameters.host❶]"])
-    func `a parameter among nodes stands in an interpolation`(nodes: String) {
+    func `a parameter in a node list must be interpolated`(nodes: String) {
         expectProblem(
             248,
             "'parameters.host' is read as a node name, not as a parameter",
@@ -198,7 +198,7 @@ import Testing
         )
     }
 
-    @Test func `a selection with a misspelt key is one mistake`() {
+    @Test func `a selection with a misspelled key is one error`() {
         expectProblems(
             [102],
             in:
@@ -208,7 +208,7 @@ import Testing
 
     // MARK: Reachability
 
-    @Test func `a step that nothing leads to is unreachable, and those behind it are not told`() {
+    @Test func `only the first of a chain of unreachable steps is reported`() {
         expectProblem(
             203,
             "step 'lost' can never be reached",
@@ -228,7 +228,7 @@ import Testing
     }
 
     // One typo causes one diagnostic. The intended target of a broken jump is not also reported as unreachable.
-    @Test func `where a jump is to a step like none there is, nobody knows what is reached`() {
+    @Test func `a jump to an unknown step suppresses the reachability check`() {
         let text = runbook(
             """
               - id: route
@@ -257,7 +257,7 @@ import Testing
         expectProblems([201, 203], in: runbook(loop))
     }
 
-    @Test func `a variable that swallowed the list is told as itself, and not at each of its uses`() {
+    @Test func `a variable that swallowed the list is reported once, not at each use`() {
         let text = runbook(
             """
               - id: each
@@ -272,7 +272,7 @@ import Testing
         #expect(found.map(\.code.number) == [103, 108], "\(found)")
     }
 
-    @Test func `a finish that may be skipped leads on`() throws {
+    @Test func `a skippable finish falls through`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -286,7 +286,7 @@ import Testing
         )
     }
 
-    @Test func `a choice that may be skipped leads on`() throws {
+    @Test func `a skippable choice falls through`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -309,13 +309,13 @@ import Testing
             "run: { targets: ensemble, service: kafka, do: ❶strat❶ }", "set: { value: ❶nothing❶ }",
         ]
     )
-    func `a broken step still leads on`(verb: String) {
+    func `an invalid step still falls through`(verb: String) {
         let source = MarkedSource(runbook("  - id: look\n    \(verb)\n  - id: act\n    pause: 5s"))
         let found = compile(source).diagnostics
         #expect(found.map(\.span.start) == [source["❶"].start], "\(found.map { source.render($0) })")
     }
 
-    @Test func `what is said of a broken parameter, selection or value is not said again where it is used`() {
+    @Test func `an invalid parameter, selection or variable is not reported again at its uses`() {
         expectProblems(
             [104, 101, 303],
             in: """
@@ -364,7 +364,7 @@ import Testing
         )
     }
 
-    @Test func `of two jumps back from one step each is seen`() {
+    @Test func `two backward jumps from one step are both checked`() {
         expectProblems(
             [204],
             in: runbook(
@@ -414,7 +414,7 @@ import Testing
     // MARK: Rules
 
     @Test(arguments: ["wipes", "moves_data", "promotes"])
-    func `an act that can lose data without an approval is a warning`(effect: String) {
+    func `an action that can lose data without an approval is a warning`(effect: String) {
         expectProblem(
             401,
             "step 'wipe' can lose data and can be reached without an approval",
@@ -430,20 +430,20 @@ import Testing
         "  - id: backup\n    run: { targets: brokers, script: tar -cf b . && sha256sum b, effect: changes }\n"
     static let gate = "approve: { message: May I?, from: [role:sre], timeout: 5m, on_timeout: refused }"
 
-    @Test func `behind a gate it is none`() throws {
+    @Test func `a data-losing action after a gate gives no warning`() throws {
         _ = try plan(
             of: runbook("  - id: gate\n    \(Self.gate)\n    if_refused: done\n\(Self.copy)\(Self.wipe)")
         )
     }
 
-    @Test func `a gate that may be skipped or whose refusal leads to the act protects nothing`() {
+    @Test func `a gate that may be skipped, or whose denial leads to the action, protects nothing`() {
         let skippable = "  - id: gate\n    when: size(ensemble) > 3\n    \(Self.gate)\n"
         expectProblems([401], in: runbook(skippable + Self.wipe))
         let futile = "  - id: gate\n    \(Self.gate)\n    if_refused: wipe\n"
         expectProblems([401], in: runbook(futile + Self.wipe))
     }
 
-    @Test func `an act in a loop, in on_failure or in finally is seen too`() {
+    @Test func `actions in loops, on_failure and finally are checked too`() {
         let loop = """
               - id: each
                 for_each: { as: node, in: ensemble }

@@ -55,7 +55,7 @@ import Testing
 
     // Eight times the steps take about eight times as long, whereas quadratic time would be sixty-four. The test takes
     // the best of three measurements for each size, with a wide margin for a busy machine.
-    @Test func `the time grows with the number of steps`() throws {
+    @Test func `compile time grows linearly with the number of steps`() throws {
         let (small, large) = (try Self.duration(groups: 100), try Self.duration(groups: 800))
         #expect(large / small < 40, "\(small) for 400 steps, \(large) for 3,200")
     }

@@ -14,7 +14,7 @@ import Testing
         "  - id: \(name)\n    run: { targets: \"\(targets)\", service: zookeeper, do: \(verb) }\n"
     }
 
-    @Test func `one after the other is all of them in the end`() throws {
+    @Test func `stopping members one at a time eventually stops all of them`() throws {
         expectProblem(
             416,
             "'halt' stops every member of 'ensemble', but an ensemble of three tolerates the loss of only one",
@@ -28,7 +28,7 @@ import Testing
         _ = try plan(of: runbook(Self.act("halt", "stop", "ensemble.filter(n, !n.serving)")))
     }
 
-    @Test func `a second step can be the one too many`() throws {
+    @Test func `a second step can exceed the quorum margin`() throws {
         let first = Self.act("❷one❷", "stop", "[ensemble[0]]")
         let second = Self.act("❶two❶", "stop", "[ensemble[1]]")
         expectProblem(
@@ -45,7 +45,7 @@ import Testing
         _ = try plan(of: runbook(Self.act("one", "stop", "[ensemble[0]]") + Self.act("again", "stop", "[ensemble[0]]")))
     }
 
-    @Test func `nodes that are named count, whatever their selection says`() throws {
+    @Test func `named nodes count regardless of their selection`() throws {
         let pair = "  pair: { nodes: [zk1, zk2] }\n"
         let text = runbook(Self.act("❶halt❶", "stop", "pair")).replacing("steps:\n", with: "\(pair)steps:\n")
         expectProblems([416], in: text)
@@ -54,7 +54,7 @@ import Testing
         _ = try plan(of: other)
     }
 
-    @Test func `a loop that starts none of them again stops them all`() throws {
+    @Test func `a loop that restarts no member stops them all`() throws {
         let loop = "  - id: each\n    for_each: { as: node, in: ensemble, serial: 1 }\n    steps:\n"
         let halt = "      - id: ❶halt❶\n        run: { targets: \"[node]\", service: zookeeper, do: stop }\n"
         let start = "      - id: start\n        run: { targets: \"[node]\", service: zookeeper, do: start }\n"
@@ -69,13 +69,13 @@ import Testing
         expectProblems([414], in: runbook(loop + again.replacing("id: start", with: "id: ❶start❶")))
     }
 
-    @Test func `a script that starts again what it stops leaves none down`() throws {
+    @Test func `a script that restarts what it stops leaves no member down`() throws {
         let script = "systemctl stop zookeeper; rsync -a /a /b; systemctl start zookeeper"
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, script: \"\(script)\", effect: stops }"))
     }
 
     // One mistake causes one diagnostic. Stopping all members is not also reported as stopping two at a time.
-    @Test func `stopping all of them at once is one mistake`() {
+    @Test func `stopping all members at once is one error`() {
         let batch = "service: zookeeper, do: stop, batch: { size: 2, max_failures: 1 }"
         expectProblems([416], in: runbook("  - id: ❶halt❶\n    run: { targets: ensemble, \(batch) }"))
     }

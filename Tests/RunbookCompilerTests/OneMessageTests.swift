@@ -199,7 +199,7 @@ import Testing
     ]
 
     @Test(arguments: mistakes)
-    func `one mistake is one message with its cure`(mistake: Mistake) throws {
+    func `one error gives one diagnostic with its fix`(mistake: Mistake) throws {
         #expect(Self.sound.contains(mistake.good))
         let source = MarkedSource(Self.sound.replacing(mistake.good, with: mistake.bad, maxReplacements: 1))
         let found = compile(source).diagnostics
@@ -209,11 +209,11 @@ import Testing
         #expect(found.first?.help == mistake.help, "\(text)")
     }
 
-    @Test func `the runbook is sound without them`() throws {
+    @Test func `the runbook is valid without the planted errors`() throws {
         _ = try plan(of: Self.sound)
     }
 
-    @Test func `a secret that is worked upon is told how it can be sent`() {
+    @Test func `a secret used in an expression gets help on how to send it`() {
         let request =
             "{ method: GET, url: \"http://a/b\", effect: reads, headers: { Authorization: \"Basic ${{ base64.encode(bytes('u:' + ❶parameters.token❶)) }}\" } }"
         expectProblem(
@@ -246,7 +246,7 @@ import Testing
         (108, "steps: [{ id: finally, call: { runbook: other } }]"),
         (16, "steps:\n  - &x { id: a, pause: 1s }\n  - { <<: *x, id: b }"),
     ])
-    func `what could not be read is not missed elsewhere`(code: UInt16, text: String) {
+    func `a value that failed to parse is not reported as missing elsewhere`(code: UInt16, text: String) {
         let errors = CheckedRunbook(
             path: "r.yaml",
             text: "runbook: r\n\(text)\n",
@@ -256,7 +256,7 @@ import Testing
     }
 
     @Test(arguments: [("5 minutes", "5m"), ("10 secs", "10s"), ("2hr", "2h"), ("5 mss", nil), ("soon", nil)])
-    func `a duration in words has its short form as a cure`(written: String, meant: String?) {
+    func `a spelled-out duration gets its short form as the fix`(written: String, meant: String?) {
         let checked = CheckedRunbook(
             path: "r.yaml",
             text: "runbook: r\ndeadline: \(written)\nsteps: [{ id: a, pause: 1s }]\n"

@@ -11,7 +11,7 @@ import Testing
 @Suite struct RegionDiagnosticTests {
     // MARK: Parallel
 
-    @Test func `a join asks for no more branches than there are`() {
+    @Test func `a join cannot require more branches than exist`() {
         expectProblem(
             240,
             "3 branches must succeed, but there are only 2",
@@ -54,7 +54,7 @@ import Testing
         )
     }
 
-    @Test func `what branches left is known by their names`() throws {
+    @Test func `branch results are accessed by branch name`() throws {
         let text = runbook(
             """
               - id: both
@@ -71,7 +71,7 @@ import Testing
 
     // MARK: Call
 
-    @Test func `a runbook that is called is there`() {
+    @Test func `a called runbook must exist`() {
         expectProblem(
             241,
             "there is no runbook 'nowhere'",
@@ -81,7 +81,7 @@ import Testing
     }
 
     // An error is reported once, in the file that contains it.
-    @Test func `a mistake in a called runbook is reported with its own place`() {
+    @Test func `an error in a called runbook is reported at its own position`() {
         let source = MarkedSource(
             runbook("  - id: heal\n    call: { runbook: wrong }\n  - id: again\n    call: { runbook: wrong }")
         )
@@ -103,7 +103,7 @@ import Testing
         #expect(found.first?.message == "the call of 'deep_8' is nested too deeply")
     }
 
-    @Test func `a call gives the parameters that there are, each of its type`() {
+    @Test func `a call must pass declared parameters of the right types`() {
         expectProblem(
             244,
             "runbook 'restart_one' has no parameter 'brokr'",
@@ -126,7 +126,7 @@ import Testing
         )
     }
 
-    @Test func `a duration is given as such, and the plan holds the called runbook`() throws {
+    @Test func `a duration can be passed to a call, and the plan contains the called runbook`() throws {
         let plan = try plan(
             of: runbook("  - id: a\n    call: { runbook: restart_one, with: { broker: \"'x'\", rest: 7s } }")
         )
@@ -141,7 +141,7 @@ import Testing
 
     // MARK: Undo
 
-    @Test func `only what acts is undone`() {
+    @Test func `only actions can have an undo`() {
         expectProblem(
             234,
             "'undo' has no effect with 'pause'",
@@ -152,7 +152,7 @@ import Testing
         )
     }
 
-    @Test func `the undo of a command is about where it happened, that of a local one needs targets`() throws {
+    @Test func `the undo of a command inherits its targets, and that of a local one needs targets`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -180,7 +180,7 @@ import Testing
 
     // MARK: Request
 
-    @Test func `a request says what it does, unless its method only reads`() throws {
+    @Test func `a request needs an effect unless its method is read-only`() throws {
         expectProblem(
             228,
             "the command needs an 'effect'",
@@ -198,14 +198,14 @@ import Testing
             (253, "url: \"http://x/\", idempotency_key: true, repeat: ❶safe❶"),
         ] as [(UInt16, String)]
     )
-    func `a request is one that can be sent`(code: UInt16, keys: String) {
+    func `an invalid request is refused`(code: UInt16, keys: String) {
         let source = MarkedSource(runbook("  - id: a\n    request: { \(keys) }"))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [code], "\(found)")
         #expect(found.first?.span == source["❶"])
     }
 
-    @Test func `what is never repeated is not retried`() {
+    @Test func `a request that is never repeated cannot be retried`() {
         expectProblems(
             [233],
             in: runbook(
@@ -231,7 +231,7 @@ import Testing
             "call: { runbook: restart_one, with: { broker: ❶parameters.token❶ } }",
         ]
     )
-    func `a secret stands nowhere where it is shown, kept or decided upon`(step: String) {
+    func `a secret cannot be shown, stored or used in a condition`(step: String) {
         expectProblem(
             255,
             "the secret 'token' cannot be used here, because it could be shown or stored",
@@ -241,7 +241,7 @@ import Testing
         )
     }
 
-    @Test func `a secret is sent, and handed on to a secret`() throws {
+    @Test func `a secret can be sent, and passed to a secret parameter`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -257,7 +257,7 @@ import Testing
         )
     }
 
-    @Test func `a secret is given no text, and has no default`() {
+    @Test func `a secret parameter takes no literal and has no default`() {
         expectProblems(
             [257],
             in: runbook("  - id: a\n    call: { runbook: with_secret, with: { token: ❶\"'a'\"❶ } }")

@@ -78,7 +78,7 @@ import Testing
         (203, ["pause: 1x", "finish: { outcome: succeeded }", "pause: 1s"]),
     ]
 
-    @Test(arguments: cases) func `it is found`(code: UInt16, steps: [String]) {
+    @Test(arguments: cases) func `each rule finds its violation`(code: UInt16, steps: [String]) {
         #expect(Self.codes(steps).contains(code))
     }
 
@@ -87,11 +87,11 @@ import Testing
         "kubectl delete pvc x --dry-run=client", "cat <<EOF\n\n    reboot is needed\n\n    EOF",
         "grep unclean.leader.election.enable=true server.properties",
     ])
-    func `what is harmless is not spoken of`(script: String) {
+    func `a harmless script is not reported`(script: String) {
         #expect(Self.codes(["\(Self.change), undo: { \(Self.change) }", Self.reading(script)]) == [])
     }
 
-    @Test func `what keeps to the rules is not spoken of`() {
+    @Test func `steps that follow the rules are not reported`() {
         let tolerant = Self.roll("pause: 1s", "probe: { targets: zk, tcp: { port: 1 } }")
         let careful = ["\(Self.stop), require: 'size(zk.filter(n, n.serving)) > quorum(zk)'"]
         for steps in [Self.roll("6m", "6m, if_failed: back"), tolerant, careful] {
@@ -115,7 +115,7 @@ import Testing
         ["for_each: { as: n, in: zk }, steps: [{ id: a, set: { m: '1' } }, { id: b, set: { m: m + 1 } }]"],
         ["for_each: { as: n, in: zk }, steps: [{ id: a, pause: 1s }], deadline: 1m, if_timed_out: s1", "pause: 1s"],
     ])
-    func `what only looks like a slip is not spoken of`(steps: [String]) {
+    func `valid steps that resemble an error are not reported`(steps: [String]) {
         #expect(!Self.codes(steps).contains { $0 < 400 || $0 >= 465 }, "\(Self.codes(steps))")
     }
 }

@@ -34,7 +34,7 @@ import Testing
         #expect(made.clusters == nil)
     }
 
-    @Test func `a plan without settings is the plan that it was before there were any`() throws {
+    @Test func `a plan without settings encodes as it did before settings existed`() throws {
         let made = try plan(of: "runbook: mend\nsteps:\n  - id: rest\n    pause: 1s\n")
         #expect(made.settings == nil)
         let text = try JSONEncoding.encode(made).prettyText
@@ -50,7 +50,7 @@ import Testing
         ("type: int, default: 3", "type: ❶number❶, default: 3", 104), (", default: 3", "", 103),
         ("type: enum, values", "type: ❶secret❶, values", 131), ("  most:", "  ❶Most❶:", 108),
     ])
-    func `a mistake is found where it is`(good: String, bad: String, code: UInt16) throws {
+    func `an error is reported at its position`(good: String, bad: String, code: UInt16) throws {
         try #require(Self.sound.contains(good))
         let source = MarkedSource(Self.sound.replacing(good, with: bad, maxReplacements: 1))
         let found = compile(source).diagnostics
@@ -65,7 +65,7 @@ import Testing
         #expect(found.contains { $0.slip?.meant == "most" }, "\(found)")
     }
 
-    @Test func `a setting that nothing reads is told`() {
+    @Test func `an unused setting is reported`() {
         let source = MarkedSource(
             Self.declared.replacing("most", with: "❶most❶")
                 + "steps:\n  - id: settle\n    when: settings.mode == 'fast'\n    pause: settings.settle_time\n"
@@ -75,7 +75,7 @@ import Testing
         #expect(found.first?.span == source["❶"])
     }
 
-    @Test func `nodes may be those that a setting tells`() throws {
+    @Test func `a selection can use a setting`() throws {
         let made = try plan(
             of: """
                 runbook: mend
@@ -90,7 +90,7 @@ import Testing
         #expect(made.selections.first?.datacenter != nil)
     }
 
-    @Test func `the clusters that a runbook names are in its plan, with their first place`() throws {
+    @Test func `the plan lists the clusters that a runbook names, with their first position`() throws {
         let made = try plan(
             of: """
                 runbook: mend
@@ -105,7 +105,7 @@ import Testing
         #expect(made.clusters?.first?.place?.line == 4)
     }
 
-    @Test func `what is not known of clusters is refused`() {
+    @Test func `an unknown field of a cluster is refused`() {
         let source = MarkedSource(
             "runbook: mend\nsteps:\n  - id: a\n    when: clusters.mirror.nmae == ''\n    pause: 1s\n"
         )
@@ -113,7 +113,7 @@ import Testing
         #expect(found.first?.slip?.meant == "name", "\(found)")
     }
 
-    @Test(arguments: ["settings", "clusters"]) func `no selection may take the name`(name: String) {
+    @Test(arguments: ["settings", "clusters"]) func `a selection cannot use the reserved name`(name: String) {
         let source = MarkedSource("runbook: mend\ntargets: { ❶\(name)❶: { role: a } }\nsteps: [{ id: a, pause: 1s }]\n")
         #expect(compile(source).diagnostics.contains { $0.code.number == 205 && $0.span == source["❶"] })
     }

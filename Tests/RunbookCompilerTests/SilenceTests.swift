@@ -13,7 +13,7 @@ import Testing
         )
     }
 
-    @Test func `a warning is silenced at its line or above it, with a reason`() throws {
+    @Test func `a warning is suppressed on its line or the line above, with a reason`() throws {
         _ = try plan(of: Self.stop("", "  # selfheal: allow RB0440 because nothing is on them"))
         _ = try plan(of: Self.stop("    # selfheal: allow RB0440 because nothing is on them\n    # and so on\n\n", ""))
         _ = try plan(
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test(arguments: ["allow RB0440", "allow RB0440 because", "allow because of it", "deny RB0440 because"])
-    func `a silence without a code or a reason silences nothing, and is told`(words: String) {
+    func `a suppression without a code or a reason has no effect, and is reported`(words: String) {
         let source = MarkedSource(Self.stop("    ❶# selfheal: \(words)❶\n", ""))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [458, 440], "\(found)")
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test(arguments: ["440", "RB0499", "RB0201", "rules"])
-    func `a silence of a code that is none, or that is an error, is told at the code`(word: String) {
+    func `a suppression of an unknown code or an error is reported at the code`(word: String) {
         let source = MarkedSource(Self.stop("    # selfheal: allow ❶\(word)❶ because of it\n", ""))
         let found = compile(source).diagnostics
         #expect(found.map(\.code.number) == [458, 440], "\(found)")
@@ -46,7 +46,7 @@ import Testing
         #expect((found.first?.slip != nil) == (word == "RB0499"), "\(found)")
     }
 
-    @Test func `a silence of what is not there is told`() {
+    @Test func `an unused suppression is reported`() {
         let wrong = "    # selfheal: allow ❶RB0410❶ because of it\n"
         let source = MarkedSource(Self.stop(wrong, ""))
         let found = compile(source).diagnostics
@@ -54,7 +54,7 @@ import Testing
         #expect(found.first?.span == source["❶"])
     }
 
-    @Test func `a text is no comment, and a script speaks for its own lines alone`() {
+    @Test func `a string is not a comment, and a script's comment covers only its own lines`() {
         let stop = "    run: { targets: ensemble, service: zookeeper, do: stop }\n"
         let title = "    title: \"see # selfheal: allow RB0416 because x\""
         expectProblems([416], in: runbook("  - id: ❶halt❶\n\(stop)\(title)"))
@@ -78,7 +78,7 @@ import Testing
         expectProblems([459, 416], in: runbook(script + stop))
     }
 
-    @Test func `an error is not silenced`() {
+    @Test func `an error cannot be suppressed`() {
         let text = "  - id: act\n    pause: 5s\n    # selfheal: allow ❶RB0201❶ because of it\n    next: ❷nowhere❷"
         expectProblems([458, 201], in: runbook(text))
     }

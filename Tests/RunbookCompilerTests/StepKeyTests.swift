@@ -28,7 +28,7 @@ import Testing
         ("steps", "steps: [{ id: inside, pause: 1s }]"),
     ]
 
-    @Test(arguments: verbs) func `a key that says nothing is refused, and no other`(verb: String, body: String) {
+    @Test(arguments: verbs) func `only keys without effect are refused`(verb: String, body: String) {
         for (key, line) in Self.keys {
             let text = """
                 runbook: mend
@@ -60,7 +60,7 @@ import Testing
         ),
         ("probe: { tcp: { port: client } }\n    targets: nodes", "inside 'probe:', not next to it"),
     ])
-    func `a key one level too deep or too high is one mistake`(lines: String, help: String) {
+    func `a key at the wrong nesting level is one error`(lines: String, help: String) {
         let text = """
             runbook: mend
             targets: { nodes: { role: zookeeper } }
@@ -74,7 +74,7 @@ import Testing
         #expect(found.first?.help == "it belongs \(help)")
     }
 
-    @Test func `a port is a name or a number that there is`() {
+    @Test func `a port is a name or a valid number`() {
         for (port, codes) in [("client", []), ("65535", []), ("99999", [106]), ("0", [106])] as [(String, [UInt16])] {
             let look = "steps: [{ id: look, probe: { targets: nodes, tcp: { port: \(port) } } }]\n"
             let text = "runbook: mend\ntargets: { nodes: { role: web } }\n\(look)"

@@ -69,11 +69,11 @@ import Testing
         CheckedRunbook(source.file).diagnostics
     }
 
-    @Test func `the runbook itself is sound`() {
+    @Test func `the runbook is valid without the planted errors`() {
         #expect(Self.check(MarkedSource(Self.sound)) == [])
     }
 
-    @Test(arguments: Self.mistakes) func `a mistake is one message at its column, with its cure`(
+    @Test(arguments: Self.mistakes) func `an error gives one diagnostic at its column, with its fix`(
         mistake: Mistake
     ) throws {
         #expect(Self.sound.contains(mistake.good))

@@ -12,7 +12,7 @@ import Testing
         ("node", "node: ❶size(nodes)❶"), ("node", "❶nod❶: nodes[0].name"), ("node", "node: nodes[0].❶nam❶"),
         ("❶node❶", "{}"),
     ])
-    func `a wrong one is one mistake, told where it stands`(declared: String, given: String) {
+    func `an invalid trigger parameter is one error at its position`(declared: String, given: String) {
         let source = MarkedSource(
             """
             runbook: tell

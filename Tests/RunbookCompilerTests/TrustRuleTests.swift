@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func `a wait that leads back to a restart cuts the recovery short`() {
+    @Test func `a short wait that loops back to a restart is reported`() {
         expectProblem(
             447,
             "a broker that is not back after 2m is restarted, although it may be recovering its logs",
@@ -42,7 +42,7 @@ import Testing
     @Test(arguments: [
         ("30m", "if_timed_out: restart_broker"), ("2m", "if_timed_out: done"), ("2m", "if_refused: done"),
     ])
-    func `a wait that is long enough, or leads to a person, does not`(waiting: String, route: String) {
+    func `a wait that is long enough or escalates is not reported`(waiting: String, route: String) {
         let source = MarkedSource(Self.restartLoop(waiting, route))
         #expect(!compile(source).diagnostics.contains { $0.code.number == 447 })
     }
@@ -71,7 +71,7 @@ import Testing
         )
     }
 
-    @Test func `a roll of brokers looks at those whom it is for`() {
+    @Test func `a rolling restart of brokers must check client health`() {
         expectProblem(
             448,
             "'roll' restarts brokers without checking the health of clients",
@@ -86,11 +86,11 @@ import Testing
         "ssh: { command: [/opt/canary] }, until: result.exit_status == 0",
         "http: { port: broker, path: /health }, until: result.status == 200",
     ])
-    func `a canary or a monitor is such a look`(signal: String) {
+    func `a canary or a monitor counts as a client health check`(signal: String) {
         #expect(compile(MarkedSource(Self.roll(signal))).diagnostics == [])
     }
 
-    @Test func `members of an ensemble have no clients of their own`() {
+    @Test func `ensemble members need no client health check`() {
         let text = Self.roll(
             "zookeeper: { ask: [srvr] }, until: result.serving",
             of: "zookeeper",
@@ -117,7 +117,7 @@ import Testing
         )
     }
 
-    @Test func `a message that is lost keeps nothing from being done`() {
+    @Test func `a failed notification must not block an action`() {
         expectProblem(
             437,
             "if the notification of 'tell' cannot be delivered, 'start_member' does not run",
@@ -127,7 +127,7 @@ import Testing
         )
     }
 
-    @Test func `a second way to tell people is none`() {
+    @Test func `a fallback notification is not reported`() {
         let text = Self.told("if_failed: tell_others").replacing(
             "  - id: start_member",
             with: """
@@ -161,7 +161,7 @@ import Testing
         )
     }
 
-    @Test func `epochs of two clusters have nothing to do with one another`() {
+    @Test func `epochs must not be compared across clusters`() {
         expectProblem(
             429,
             "'clear' destroys data without checking that the other members belong to the same cluster",
@@ -193,7 +193,7 @@ import Testing
         """
     }
 
-    @Test func `what acts alone says what it must never do`() {
+    @Test func `an automatic runbook must declare safety properties`() {
         expectProblem(
             449,
             "the runbook acts without approval, and has no properties to verify",
@@ -205,7 +205,7 @@ import Testing
 
     // A runbook triggered by an alert or a webhook is checked like one triggered by a condition.
     @Test(arguments: ["alert: KafkaBrokerDown", "webhook: deploy_failed"])
-    func `what others may start acts alone, too`(trigger: String) {
+    func `a runbook started by an alert or webhook counts as automatic too`(trigger: String) {
         let source = """
             runbook: mend
             targets:
@@ -223,7 +223,7 @@ import Testing
     }
 
     @Test(arguments: [("approve", ""), ("automatic", "properties: [{ possible: { ends: succeeded } }]")])
-    func `what asks, or can be proved, is not told`(autonomy: String, properties: String) {
+    func `a runbook with approval or properties is not reported`(autonomy: String, properties: String) {
         #expect(compile(MarkedSource(Self.automatic(autonomy, properties))).diagnostics == [])
     }
 }

@@ -16,7 +16,7 @@ import Testing
             ("duration", "30", "a duration such as 30s"), ("enum, values: [a, b]", "c", "one of a, b"),
         ]
     )
-    func `a default is of its parameter's type`(type: String, value: String, what: String) {
+    func `a default must have its parameter's type`(type: String, value: String, what: String) {
         expectProblem(
             210,
             "the default of 'speed' is not \(what)",
@@ -25,7 +25,7 @@ import Testing
         )
     }
 
-    @Test func `an enum has values, and nothing else has`() {
+    @Test func `only an enum has values, and it needs them`() {
         expectProblem(
             211,
             "parameter 'mode' has no values to choose from",
@@ -40,7 +40,7 @@ import Testing
         )
     }
 
-    @Test func `autonomy is one of three words`() {
+    @Test func `autonomy has three valid values`() {
         expectProblem(
             104,
             "'aprove' is not a valid value for 'autonomy'",
@@ -58,7 +58,7 @@ import Testing
             "❶run❶: { service: kafka, do: stop }", "❶probe❶: { http: { port: admin, path: / } }",
         ]
     )
-    func `what is looked at or acted upon has targets`(verb: String) {
+    func `probes and commands need targets`(verb: String) {
         expectProblem(
             220,
             "the step has no targets",
@@ -67,7 +67,7 @@ import Testing
         )
     }
 
-    @Test func `an address of its own needs no targets`() throws {
+    @Test func `a probe with a full address needs no targets`() throws {
         _ = try plan(of: runbook("  - id: look\n    probe: { http: { url: 'http://127.0.0.1:1/' } }"))
     }
 
@@ -98,7 +98,7 @@ import Testing
         )
     }
 
-    @Test func `a gate says what silence means, in a word that is known`() {
+    @Test func `a gate needs a valid on_timeout`() {
         expectProblem(
             223,
             "'approve' needs 'on_timeout'",
@@ -127,7 +127,7 @@ import Testing
         )
     }
 
-    @Test func `a list of channels names one`() throws {
+    @Test func `a channel list must not be empty`() throws {
         expectProblem(
             237,
             "this 'notify' sends no notification, because its list of channels is empty",
@@ -144,7 +144,7 @@ import Testing
         _ = try plan(of: runbook("  - id: ask\n    \(gate) }"))
     }
 
-    @Test func `enough people may answer`() {
+    @Test func `a gate needs enough eligible approvers`() {
         func gate(_ rest: String) -> String {
             runbook("  - id: ask\n    approve: { message: May I?, timeout: 5m, on_timeout: refused, \(rest) }")
         }
@@ -170,7 +170,7 @@ import Testing
 
     // MARK: Choose
 
-    @Test func `a choice says what happens otherwise`() {
+    @Test func `a choice needs otherwise`() {
         expectProblem(
             226,
             "'choose' needs 'otherwise'",
@@ -181,7 +181,7 @@ import Testing
 
     static let act = "  - id: act\n    run: { targets: ensemble, service: zookeeper, do: start }"
 
-    @Test func `a choice that leads to an act says what to do when it cannot tell`() {
+    @Test func `a choice that leads to an action needs if_unknown`() {
         let message = "'choose' needs 'if_unknown' because a branch runs a command"
         let help = "add '- if_unknown: STEP' to choose the step that follows if a condition is unknown"
         expectProblem(
@@ -198,7 +198,7 @@ import Testing
         )
     }
 
-    @Test func `a choice that leads to nothing but looking need not`() throws {
+    @Test func `a choice that leads only to probes needs no if_unknown`() throws {
         _ = try plan(
             of: runbook(
                 """
@@ -213,7 +213,7 @@ import Testing
 
     // MARK: Run
 
-    @Test func `a command says what it does to its targets`() {
+    @Test func `a command needs an effect`() {
         expectProblem(
             228,
             "the command needs an 'effect'",
@@ -223,7 +223,7 @@ import Testing
         )
     }
 
-    @Test func `what a service is told implies its effect`() {
+    @Test func `a service operation implies its effect`() {
         expectProblem(
             229,
             "the effect is 'stops', not 'reads'",
@@ -252,7 +252,7 @@ import Testing
     }
 
     @Test(arguments: ["9LIVES", "A-B", "A B"])
-    func `an environment variable has a name that sh knows`(name: String) {
+    func `an environment variable needs a valid shell name`(name: String) {
         expectProblem(
             231,
             "'\(name)' is not a valid environment variable name",
@@ -262,7 +262,7 @@ import Testing
     }
 
     @Test(arguments: ["❶-kafka❶", "❶\"a b\"❶", "❶{ user: kafka, receipts: below }❶"])
-    func `who is become has a user's name, and receipts an absolute path`(become: String) {
+    func `become needs a valid user name, and receipts an absolute path`(become: String) {
         let user = become.contains("kafka,") ? "kafka" : become.filter { !"❶\"".contains($0) }
         expectProblem(
             531,
@@ -272,7 +272,7 @@ import Testing
         )
     }
 
-    @Test func `nobody is become on the engine's own machine`() {
+    @Test func `become is refused for local commands`() {
         expectProblem(
             234,
             "'become' has no effect with 'local'",
@@ -290,7 +290,7 @@ import Testing
         )
     }
 
-    @Test func `a question over HTTP has an address`() {
+    @Test func `an HTTP probe needs an address`() {
         expectProblem(
             232,
             "'http' has no address",
@@ -302,7 +302,7 @@ import Testing
     @Test(arguments: [
         ("tls: {}", "tls", "an 'address'"), ("jmx: { mbean: \"a:b=c\", attribute: d }", "jmx", "a 'url'"),
     ])
-    func `a handshake and an attribute have an address`(probe: String, kind: String, key: String) {
+    func `TLS and JMX probes need an address`(probe: String, kind: String, key: String) {
         expectProblem(
             232,
             "'\(kind)' has no address",
@@ -312,7 +312,7 @@ import Testing
     }
 
     @Test(arguments: ["kafka1", "kafka1:", "kafka1:0", "kafka1:99999", "2001:db8::1:9093", ":9093", "a b:1"])
-    func `an address to shake hands with has a host and a port`(address: String) {
+    func `a TLS address needs a host and a port`(address: String) {
         expectProblem(
             261,
             "'\(address)' is not a host and port",
@@ -321,7 +321,7 @@ import Testing
         )
     }
 
-    @Test func `an object of management has a domain and properties`() {
+    @Test func `an MBean name needs a domain and properties`() {
         expectProblem(
             262,
             "'java.lang.Memory' is not a valid MBean name",
@@ -332,7 +332,7 @@ import Testing
         )
     }
 
-    @Test func `pods are named, or chosen by their labels`() {
+    @Test func `pods are selected by name or by labels`() {
         let help = "write pod: kafka-0 for one pod, or selector: app=kafka for all pods with that label"
         expectProblem(
             134,
@@ -361,7 +361,7 @@ import Testing
         "prometheus: { url: ❶prometheus:9090❶, query: up }",
         "jmx: { url: ❶kafka1:8778❶, mbean: \"a:b=c\", attribute: d }",
     ])
-    func `metrics are asked over HTTP`(probe: String) {
+    func `a Prometheus probe needs an HTTP URL`(probe: String) {
         expectProblem(
             250,
             "this is not an HTTP URL",
@@ -370,7 +370,7 @@ import Testing
         )
     }
 
-    @Test func `what is never repeated is never retried`() {
+    @Test func `a command that is never repeated cannot be retried`() {
         expectProblem(
             233,
             "a command with 'repeat: never' cannot be retried",
@@ -400,7 +400,7 @@ import Testing
             ("timeout: ❶5s❶", "timeout", "use 'deadline' to limit the whole step"),
         ]
     )
-    func `a guard beside a verb that does not look at it is a mistake`(line: String, key: String, help: String) {
+    func `a guard on a verb that ignores it is an error`(line: String, key: String, help: String) {
         expectProblem(
             234,
             "'\(key)' has no effect with 'pause'",
@@ -409,7 +409,7 @@ import Testing
         )
     }
 
-    @Test func `a gate's timeout stands inside, and nothing follows a finish`() {
+    @Test func `a gate's timeout belongs inside it, and nothing follows a finish`() {
         expectProblem(
             234,
             "'timeout' has no effect with 'approve'",
@@ -434,7 +434,7 @@ import Testing
         )
     }
 
-    @Test func `a run does not cancel itself`() {
+    @Test func `a finish cannot have the outcome cancelled`() {
         expectProblem(
             104,
             "'cancelled' is not a valid value for 'outcome'",
@@ -443,7 +443,7 @@ import Testing
         )
     }
 
-    @Test func `a loop goes over a list`() {
+    @Test func `a loop needs a list`() {
         expectProblem(
             235,
             "'in' is int, not a list",
@@ -454,7 +454,7 @@ import Testing
         )
     }
 
-    @Test func `words that only some probes know are told`() {
+    @Test func `invalid values of ask and backoff are reported`() {
         expectProblem(
             104,
             "'srv' is not a valid value for 'ask'",

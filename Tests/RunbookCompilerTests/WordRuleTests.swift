@@ -9,7 +9,7 @@ import Testing
 @Suite struct WordRuleTests {
     // MARK: Commands
 
-    @Test func `a command is a list of words, and no shell reads it`() throws {
+    @Test func `shell syntax in an argument list is reported`() throws {
         expectProblem(
             407,
             "'systemctl start zookeeper' is treated as the name of a single program",
@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func `nothing looks for the files that a pattern stands for`() {
+    @Test func `a glob pattern in an argument list is reported`() {
         expectProblem(
             407,
             "'rm' receives '/tmp/*.gz' literally, because no shell expands wildcards here",
@@ -45,14 +45,14 @@ import Testing
         "[test, a, \">\", b]", "[cut, -d, \"|\", -f, \"1\"]", "[sh, -c, \"ps aux | wc\"]", "[\"${{ run.id }} x\"]",
         "[find, ., -exec, ls, \"{}\", \";\"]",
     ])
-    func `words that mean something to the program are left alone`(command: String) throws {
+    func `arguments that the program interprets are not reported`(command: String) throws {
         _ = try plan(of: runbook("  - id: act\n    run: { targets: ensemble, command: \(command), effect: reads }"))
     }
 
     // MARK: Braces
 
     @Test(arguments: ["{{ run.elapsed }}", "${ run.elapsed }", "{{run.elapsed}}", "${run.elapsed}"])
-    func `braces of other tools go out as they stand`(text: String) {
+    func `template braces of other tools are reported as sent literally`(text: String) {
         expectProblem(
             452,
             "this is sent as literal text, not as the value of 'run.elapsed'",
@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test(arguments: ["{{ $labels.job }}", "{{.Names}}", "${HOME}", "{ run.id }", "$${{ run.id }}", "{{ run"])
-    func `what means nothing here is left to whom it is for`(text: String) throws {
+    func `template syntax that is meant for another tool is not reported`(text: String) throws {
         _ = try plan(of: runbook("  - id: tell\n    notify: { channels: [c], message: \"\(text)\" }"))
     }
 
@@ -88,7 +88,7 @@ import Testing
 
     private static let read = " && parameters.pace == 'slow'"
 
-    @Test func `a word that is never there is told with the one that was meant`() {
+    @Test func `a value that a field never has gets a suggestion`() {
         expectProblem(
             453,
             "'mode' is never 'laeder'",
@@ -110,7 +110,7 @@ import Testing
         "ensemble.filter(n, n.serving).map(n, n.health).exists(h, h == 'x') || '❶Up❶' == ensemble[0].health",
         "cel.bind(first, steps.look.results[0], first.data == '❶gone❶')",
     ])
-    func `it is found wherever the field comes from`(condition: String) {
+    func `an impossible value is found wherever the field comes from`(condition: String) {
         expectProblems([453], in: Self.decide(condition + Self.read))
     }
 
@@ -120,7 +120,7 @@ import Testing
         "steps.ask.result.json.all.exists(x, x.health == 'green')", "ensemble[0].labels.mode == 'careful'",
         "steps.look.results[0].version == '3.8'",
     ])
-    func `what may be there is left alone`(condition: String) throws {
+    func `a possible value is not reported`(condition: String) throws {
         _ = try plan(of: Self.decide(condition + Self.read))
     }
 }

@@ -7,7 +7,7 @@ import Testing
 
 /// Tests completion while a runbook is being typed, when the text is usually not valid YAML.
 @Suite struct CompletionTests {
-    @Test func `a new step is offered every verb, and nothing that it has already`() throws {
+    @Test func `a new step is offered every verb, but not its existing keys`() throws {
         let offered = try EditedRunbook("  - id: new\n    title: x\n    ¦").completions
         #expect(Set(offered).isSuperset(of: ["probe", "wait", "run", "approve", "choose", "for_each", "when"]))
         #expect(!offered.contains("id") && !offered.contains("title"))
@@ -28,7 +28,7 @@ import Testing
         ("for_each: { as: x, in: brokers }", ["steps", "deadline"], ["require", "timeout"]),
         ("run: { targets: brokers, service: kafka, do: stop }", ["require", "retry", "verify", "undo"], ["steps"]),
     ])
-    func `a step is offered what says something beside its verb`(
+    func `a step is offered the keys that apply to its verb`(
         verb: String,
         wanted: [String],
         unwanted: [String]
@@ -70,7 +70,7 @@ import Testing
         ("properties:\n  - at_most: { down_by_us: 1, of: ¦", "brokers"),
         ("  - id: new\n    probe: { targets: ¦", "ensemble"),
     ])
-    func `values are the words and names that fit`(text: String, value: String) throws {
+    func `valid keywords and names are offered as values`(text: String, value: String) throws {
         #expect(try EditedRunbook(text).completions.contains(value))
     }
 
@@ -95,7 +95,7 @@ import Testing
         #expect(Set(offered).isSuperset(of: fields), "\(offered)")
     }
 
-    @Test func `what is waited for has the type of the probe`() throws {
+    @Test func `a wait's result has the type of its probe`() throws {
         let step =
             "  - id: serves\n    wait: { targets: brokers, tcp: { port: broker }, until: \"true\" }\n    timeout: 1m\n"
         let typed = step.replacing("\"true\"", with: "result.¦")
@@ -111,7 +111,7 @@ import Testing
     @Test(arguments: [
         "  # a comm¦", "  - id: new\n    when: steps.look.outcome == 'suc¦", "  - id: new\n    title: so¦",
     ])
-    func `nothing is offered in comments and texts`(text: String) throws {
+    func `nothing is offered in comments and strings`(text: String) throws {
         #expect(try EditedRunbook(text).completions == [])
     }
 
@@ -119,20 +119,20 @@ import Testing
         #expect(!(try EditedRunbook("  - id: give_up_2\n    next: ¦").completions.contains("give_up_2")))
     }
 
-    @Test func `a step is offered those that it may lead to, and none inside a loop`() throws {
+    @Test func `a step is offered valid jump targets, and none inside a loop`() throws {
         let title = "    title: Look first\n"
         let edited = try EditedRunbook(EditedRunbook.good.replacing(title, with: title + "    next: ¦\n"))
         #expect(edited.completions == ["each", "give_up"])
     }
 
-    @Test func `a file that is no runbook is left alone`() throws {
+    @Test func `a file that is not a runbook is ignored`() throws {
         let text = "services:\n  web:\n    image: x\n"
         let document = RunbookDocument(path: "compose.yaml", text: text, grammar: EditedRunbook.grammar)
         #expect(document.diagnostics == [])
         #expect(document.completions(at: text.utf8.count - 1).items.isEmpty)
     }
 
-    @Test func `a step in braces sees the other steps`() throws {
+    @Test func `a flow-style step sees the other steps`() throws {
         let text = "  - { id: first, pause: 1s }\n  - { id: new, when: \"steps.¦\", pause: 1s }\n"
         #expect(try EditedRunbook(text).completions.contains("first"))
     }

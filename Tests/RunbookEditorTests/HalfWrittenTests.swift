@@ -10,7 +10,7 @@ import Testing
 @Suite struct HalfWrittenTests {
     // No typed text causes a crash or a position outside the text. The test sends every request at the end of every
     // prefix of a runbook.
-    @Test func `every beginning of a runbook has answers`() throws {
+    @Test func `editor requests work on every prefix of a runbook`() throws {
         let bytes = Array(EditedRunbook.good.utf8)
         var document = RunbookDocument(path: "mend.yaml", text: "", grammar: EditedRunbook.grammar)
         for count in stride(from: 0, through: bytes.count, by: 3) {
@@ -20,7 +20,7 @@ import Testing
     }
 
     // Bytes of a runbook are replaced, duplicated and deleted pseudo-randomly.
-    @Test(arguments: 1...8) func `a damaged runbook has answers`(seed: Int) throws {
+    @Test(arguments: 1...8) func `editor requests work on a corrupted runbook`(seed: Int) throws {
         var random = SeededGenerator(seed: UInt64(seed))
         var document = RunbookDocument(
             path: "mend.yaml",

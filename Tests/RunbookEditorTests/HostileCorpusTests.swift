@@ -35,7 +35,7 @@ import Testing
     private static let limit = 20.0
 
     @Test(arguments: HostileCorpus.refused)
-    func `a hostile file is refused soon, in words that can be shown`(hostile: HostileCorpus.Case) {
+    func `a hostile file is refused quickly, with printable messages`(hostile: HostileCorpus.Case) {
         let (diagnostics, seconds, text) = Self.check(hostile.bytes)
         #expect(diagnostics.hasErrors)
         #expect(seconds < Self.limit, "\(seconds) s")
@@ -56,12 +56,12 @@ import Testing
 
     /// Checks large valid files, each of which once took superlinear time.
     @Test(arguments: HostileCorpus.large)
-    func `a large file is checked in a time that fits its length`(large: HostileCorpus.Case) {
+    func `a large file is checked in time proportional to its length`(large: HostileCorpus.Case) {
         let (_, seconds, _) = Self.check(large.bytes)
         #expect(seconds < Self.limit, "\(seconds) s")
     }
 
-    @Test func `what was found once is found no more`() throws {
+    @Test func `earlier fuzzer findings stay fixed`() throws {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
         let finds = try FileManager.default.contentsOfDirectory(
@@ -79,7 +79,7 @@ import Testing
 
     // No input crashes or stalls the program. The test inserts language fragments at pseudo-random positions in
     // runbooks.
-    @Test(arguments: 1...8) func `a file that chance has damaged is checked in time`(seed: Int) {
+    @Test(arguments: 1...8) func `a randomly corrupted file is checked in time`(seed: Int) {
         var mutation = Mutation(seed: UInt64(seed))
         for round in 0..<40 {
             let bytes = mutation.next(of: Array(EditedRunbook.good.utf8))

@@ -15,7 +15,7 @@ import Testing
         ("if_failed: give_up", "if_failed: giv¦e_up", 22), ("in: steps.look.results", "in: steps.lo¦ok.results", 10),
         ("targets: ensemble", "targets: ¦ensemble", 7), ("\"[member]\"", "\"[mem¦ber]\"", 15),
     ])
-    func `a name leads to where it is given`(old: String, new: String, line: Int) throws {
+    func `go to definition finds a name's declaration`(old: String, new: String, line: Int) throws {
         let edited = try self.edited(old, new)
         #expect(edited.document.definition(at: edited.cursor)?.span.start.line == line)
     }
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: ["look", "Look", "a b", ""])
-    func `a name that is taken or none is refused`(name: String) throws {
+    func `renaming to a used or invalid name is refused`(name: String) throws {
         let edited = try self.edited("id: give_up", "id: give¦_up")
         #expect(throws: RunbookDocument.RenameProblem.self) {
             try edited.document.rename(at: edited.cursor, to: name)
@@ -57,14 +57,14 @@ import Testing
 
     // A rename never breaks the file, whatever the new name means at the old name's locations.
     @Test(arguments: ["steps", "parameters", "cluster", "member"])
-    func `a name that means something else is refused`(name: String) throws {
+    func `renaming to a reserved name is refused`(name: String) throws {
         let edited = try self.edited("  ensemble: {", "  ens¦emble: {")
         #expect(throws: RunbookDocument.RenameProblem.self) {
             try edited.document.rename(at: edited.cursor, to: name)
         }
     }
 
-    @Test func `the outline has the steps, those of a loop inside it`() throws {
+    @Test func `the outline has the steps, nested inside their loops`() throws {
         let outline = try #require(EditedRunbook("").document.index?.outline)
         #expect(outline.map(\.name) == ["patience", "folder", "ensemble", "brokers", "look", "each", "give_up"])
         #expect(outline[5].children.map(\.name) == ["start"])
@@ -98,7 +98,7 @@ import Testing
         ("targets: ensemble", "tragets: ensemble", "Change to 'targets'"), ("timeout: 1m", "timeout: 1", "Write 1s"),
         ("!r.serving)", "!r.serving and true)", "Change to '&&'"),
     ])
-    func `a diagnostic with a cure can be cured`(good: String, bad: String, title: String) throws {
+    func `a quick fix resolves its diagnostic`(good: String, bad: String, title: String) throws {
         let edited = try self.edited(good, bad)
         // The sample has a parameter and a setting that nothing reads.
         let found = edited.document.diagnostics.filter { ![130, 260].contains($0.code.number) }
@@ -119,7 +119,7 @@ import Testing
         "run: { targets: [brokers], service: kafka, do: restart }\n    timeout: 1m",
         "set: { ports: [2181, 9092] }",
     ])
-    func `what is missing or wants quotes is put there`(lines: String) throws {
+    func `quick fixes add missing keys and quotes`(lines: String) throws {
         var edited = try EditedRunbook("  - id: more\n    \(lines)\n")
         for _ in 0..<2 {
             let all = 0..<edited.document.file.utf8.count

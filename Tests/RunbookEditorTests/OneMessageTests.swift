@@ -13,7 +13,7 @@ import Testing
     @Test(arguments: [
         "runbooks/zookeeper_quorum_loss.yaml", "runbooks/cascade_failure.yaml", "examples/first_runbook.yaml",
     ])
-    func `a slip in a shipped runbook brings one message, seldom two, hardly ever more`(path: String) throws {
+    func `a typo in a shipped runbook usually gives one diagnostic, and rarely more than two`(path: String) throws {
         let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
         let lines = try String(contentsOf: root.appending(path: path), encoding: .utf8)

@@ -9,7 +9,7 @@ import Testing
 
 /// Tests errors in the runbook header: the name, parameters, selections, triggers, locks and properties.
 @Suite struct HeadDiagnosticTests {
-    @Test func `a list is no runbook`() {
+    @Test func `a list at the root is not a runbook`() {
         expectProblem(
             101,
             "the runbook needs a mapping of keys to values, but this is a list",
@@ -18,7 +18,7 @@ import Testing
         )
     }
 
-    @Test func `a misspelt key is told with the one that is meant`() {
+    @Test func `a misspelled key gets a suggestion`() {
         expectProblem(
             102,
             "unknown key 'severty' in the runbook",
@@ -27,7 +27,7 @@ import Testing
         )
     }
 
-    @Test func `a key like no other is told with all that there are`() {
+    @Test func `an unknown key without a close match lists the valid keys`() {
         expectProblem(
             102,
             "unknown key 'colour' in a lock",
@@ -36,7 +36,7 @@ import Testing
         )
     }
 
-    @Test func `a misspelt key that is required is one mistake`() {
+    @Test func `a misspelled required key is one error`() {
         expectProblem(
             102,
             "unknown key 'conditon' in a trigger",
@@ -45,7 +45,7 @@ import Testing
         )
     }
 
-    @Test func `a runbook has a name`() {
+    @Test func `a runbook needs a name`() {
         expectProblem(
             103,
             "the runbook needs 'runbook'",
@@ -54,7 +54,7 @@ import Testing
         )
     }
 
-    @Test func `a runbook has steps`() {
+    @Test func `a runbook needs steps`() {
         expectProblem(
             103,
             "the runbook needs 'steps'",
@@ -75,7 +75,7 @@ import Testing
         )
     }
 
-    @Test func `a severity is one of three words`() {
+    @Test func `severity has three valid values`() {
         expectProblem(
             104,
             "'critcal' is not a valid value for 'severity'",
@@ -101,12 +101,12 @@ import Testing
             ("999999999999d", "'999999999999d' is not a valid duration", "write 500ms, 30s, 5m, 2h, 1d or 1m30s"),
         ]
     )
-    func `a duration has a unit`(text: String, message: String, help: String) {
+    func `a duration needs a unit`(text: String, message: String, help: String) {
         expectProblem(105, message, help: help, in: runbook(withHead: "deadline: ❶\(text)❶"))
     }
 
     @Test(arguments: ["Mend", "9lives", "me nd", "mend!", String(repeating: "m", count: 65)])
-    func `a runbook's name is a plain word`(name: String) {
+    func `a runbook's name must be an identifier`(name: String) {
         expectProblem(
             108,
             "'\(name)' is not a valid runbook name",
@@ -115,7 +115,7 @@ import Testing
         )
     }
 
-    @Test func `names that expressions use have no hyphen, the runbook's may`() {
+    @Test func `only the runbook's name may contain a hyphen`() {
         expectProblem(
             108,
             "'zk-nodes' is not a valid selection name",
@@ -149,7 +149,7 @@ import Testing
         ("alert: Down\n    unless: ❶Up❶", 101), ("alert: Down\n    unless: { alert: Up, within: ❶0s❶ }", 124),
         ("cron: 0 3 * * *\n    catch_up: ❶twice❶", 104), ("alert: Down\n    ❶cron❶: 0 3 * * *", 125),
     ])
-    func `a mistake in a time is named at its place`(text: String, code: UInt16) {
+    func `an error in a schedule is reported at its position`(text: String, code: UInt16) {
         let source = runbook(withHead: "triggers:\n  - \(text)")
         let marked = MarkedSource(source)
         let problems = shapeProblems(in: marked)
@@ -158,7 +158,7 @@ import Testing
         #expect(problems.allSatisfy { marked["❶"].contains($0.span) })
     }
 
-    @Test func `a parameter has a type`() {
+    @Test func `a parameter needs a type`() {
         expectProblem(
             103,
             "parameter 'speed' needs 'type'",
@@ -220,7 +220,7 @@ import Testing
         )
     }
 
-    @Test func `a property is one property`() {
+    @Test func `a property entry has exactly one kind`() {
         expectProblem(
             119,
             "a property can have only one kind, but this has two",
@@ -236,7 +236,7 @@ import Testing
         )
     }
 
-    @Test func `a property says all that it needs`() {
+    @Test func `a property needs all its required keys`() {
         expectProblem(
             103,
             "'before' needs 'then'",

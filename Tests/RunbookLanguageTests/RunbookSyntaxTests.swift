@@ -15,7 +15,7 @@ import Testing
         return try #require(RunbookParser.parse(root).syntax)
     }
 
-    @Test func `every word has its place`() throws {
+    @Test func `every value has its source span`() throws {
         let source = MarkedSource(
             """
             runbook: ❶mend❶
@@ -45,7 +45,7 @@ import Testing
         #expect(probe.targets?.span == source["❹"])
     }
 
-    @Test func `a single text is a list of one`() throws {
+    @Test func `a single string is read as a list of one`() throws {
         let source = MarkedSource(runbook(withStep: "notify: { channels: oncall, message: hello }"))
         #expect(shapeProblems(in: source) == [])
         guard case .notify(let notify) = try self.parse(source).steps.first?.verb else {
@@ -79,7 +79,7 @@ import Testing
     }
 
     // An author sees all errors at once, in source order.
-    @Test func `several mistakes are reported in one pass`() {
+    @Test func `several errors are reported in one pass`() {
         let source = MarkedSource(
             """
             runbook: mend
@@ -101,12 +101,12 @@ import Testing
         #expect(problems.map(\.span) == "❶❷❸❹❺❻❼".map { source[$0] })
     }
 
-    @Test func `an empty file and a lone word are told as such`() {
+    @Test func `an empty file and a single scalar are reported as such`() {
         #expect(shapeProblems(in: MarkedSource("hello\n")).map(\.code.number) == [101])
         #expect(shapeProblems(in: MarkedSource("")).count == 1)
     }
 
-    @Test func `a tab in the indentation is one mistake`() {
+    @Test func `a tab in the indentation is one error`() {
         let problems = shapeProblems(in: MarkedSource("runbook: mend\nsteps:\n\t- id: look\n"))
         #expect(problems.count == 1)
         #expect(problems.first?.span.start.line == 3)

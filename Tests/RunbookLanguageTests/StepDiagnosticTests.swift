@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func `of endless mistakes the first are told, and that there are more`() throws {
+    @Test func `diagnostics are capped, with a note that there are more`() throws {
         let step = "  - id: look\n    strange: 1\n    stranger: 2\n    pause: 1s\n"
         let text = "runbook: mend\nsteps:\n" + String(repeating: step, count: 3_000)
         let root = try #require(YAMLDocument.parse(SourceFile(path: "runbook.yaml", text: text)).root)
@@ -37,7 +37,7 @@ import Testing
         #expect(diagnostics.last?.code == Diagnostic.Code(136))
     }
 
-    @Test func `a step has an id`() {
+    @Test func `a step needs an id`() {
         expectProblem(
             103,
             "a step needs 'id'",
@@ -52,7 +52,7 @@ import Testing
         )
     }
 
-    @Test func `an unknown key names the step and the key that is meant`() {
+    @Test func `an unknown key names the step and gets a suggestion`() {
         expectProblem(
             102,
             "unknown key 'tmeout' in step 'look'",
@@ -61,7 +61,7 @@ import Testing
         )
     }
 
-    @Test func `what follows a comma inside braces is no key, and the help says how to keep it in the value`() {
+    @Test func `text after a comma in a flow mapping gets help on quoting the value`() {
         let source = MarkedSource(
             runbook(withStep: "choose: [{ when: e.all(n, ❶n.up)❶, next: look }, { otherwise: look }]")
         )
@@ -71,7 +71,7 @@ import Testing
         #expect(problem?.help == "inside '{ }' a comma starts the next key; quote a value that contains a comma")
     }
 
-    @Test func `a step without a verb does nothing`() {
+    @Test func `a step without a verb is refused`() {
         expectProblem(
             112,
             "step 'look' has no verb",
@@ -80,7 +80,7 @@ import Testing
         )
     }
 
-    @Test func `a wrong verb is one mistake, and those in it are others`() {
+    @Test func `an unknown verb is one error, and errors inside it are reported separately`() {
         expectProblem(
             112,
             "step 'look' has no verb: 'prob' is not a verb",
@@ -141,7 +141,7 @@ import Testing
         )
     }
 
-    @Test func `an undo is an act`() {
+    @Test func `an undo must be an action`() {
         expectProblem(
             112,
             "the undo of 'look' has no verb",
@@ -150,7 +150,7 @@ import Testing
         )
     }
 
-    @Test func `a name is asked for in one of two types`() {
+    @Test func `a DNS probe has one of two record types`() {
         expectProblem(
             104,
             "'MX' is not a valid value for 'type'",
@@ -161,7 +161,7 @@ import Testing
 
     // MARK: Run
 
-    @Test func `a run has something to run`() {
+    @Test func `a run step needs something to run`() {
         expectProblem(
             115,
             "'run' has no command",
@@ -176,7 +176,7 @@ import Testing
         )
     }
 
-    @Test func `a misspelt service is one mistake`() {
+    @Test func `a misspelled service is one error`() {
         expectProblem(
             102,
             "unknown key 'servce' in 'run'",
@@ -185,7 +185,7 @@ import Testing
         )
     }
 
-    @Test func `a service and what is done with it belong together`() {
+    @Test func `a service and its operation are required together`() {
         expectProblem(
             103,
             "'run' needs 'do'",
@@ -200,7 +200,7 @@ import Testing
         )
     }
 
-    @Test func `a run has one thing to run`() {
+    @Test func `a run step has only one thing to run`() {
         expectProblem(
             116,
             "'run' has more than one command",
@@ -212,7 +212,7 @@ import Testing
         )
     }
 
-    @Test func `a command is a list of words`() {
+    @Test func `a command is a list of arguments`() {
         expectProblem(
             101,
             "'command' needs a list of words, but this is text",
@@ -221,7 +221,7 @@ import Testing
         )
     }
 
-    @Test func `an effect and a repetition are words that are known`() {
+    @Test func `effect and repeat accept only known values`() {
         expectProblem(
             104,
             "'harmless' is not a valid value for 'effect'",
@@ -237,7 +237,7 @@ import Testing
     }
 
     @Test(arguments: [("size", "0", "1"), ("size", "0%", "1"), ("size", "101%", "1"), ("max_failures", "some", "1")])
-    func `a number of targets is a number or a share`(key: String, text: String, example: String) {
+    func `a target count is a number or a percentage`(key: String, text: String, example: String) {
         expectProblem(
             107,
             "'\(text)' is not a valid number of targets",
@@ -258,7 +258,7 @@ import Testing
 
     // MARK: Probes
 
-    @Test func `a probe says what to look at`() {
+    @Test func `a probe needs a kind`() {
         expectProblem(
             117,
             "'probe' has no probe",
@@ -273,7 +273,7 @@ import Testing
         )
     }
 
-    @Test func `a probe looks at one thing`() {
+    @Test func `a probe has only one kind`() {
         expectProblem(
             121,
             "'probe' has two probes",
@@ -283,7 +283,7 @@ import Testing
         )
     }
 
-    @Test func `a verification says what it looks at and what it expects`() {
+    @Test func `a verification needs a probe and an expectation`() {
         expectProblem(
             117,
             "'verify' has no probe",
@@ -302,7 +302,7 @@ import Testing
         )
     }
 
-    @Test func `a wait says what it waits for`() {
+    @Test func `a wait needs a condition`() {
         expectProblem(
             103,
             "'wait' needs 'until'",
@@ -323,7 +323,7 @@ import Testing
         )
     }
 
-    @Test func `a number has the range that makes sense`() {
+    @Test func `numbers are range-checked`() {
         expectProblem(
             106,
             "'max_visits' cannot be 0",
@@ -360,7 +360,7 @@ import Testing
     }
 
     @Test(arguments: ["otherwise", "if_unknown"])
-    func `choose answers each question once`(key: String) {
+    func `choose has each fallback branch at most once`(key: String) {
         expectProblem(
             120,
             "'choose' has '\(key)' twice",
@@ -391,7 +391,7 @@ import Testing
         )
     }
 
-    @Test func `a retry says how often`() {
+    @Test func `a retry needs a number of attempts`() {
         expectProblem(
             103,
             "'retry' needs 'attempts'",
@@ -417,7 +417,7 @@ import Testing
 
     // MARK: Expressions
 
-    @Test func `a list is no expression, and the help says how it becomes one`() {
+    @Test func `a list in place of an expression gets help on quoting it`() {
         expectProblem(
             101,
             "'targets' needs an expression, but this is a list",
@@ -434,14 +434,14 @@ import Testing
             "when: |\n  1 > 2 ||\n\n  1 > ❶)❶", "when: >\n    0 < 1\n\n    && 1 > ❶)❶\n",
         ]
     )
-    func `a slip in an expression is pointed at inside it`(lines: String) throws {
+    func `a syntax error in an expression points inside it`(lines: String) throws {
         let source = MarkedSource(runbook(withStep: "pause: 5s\n\(lines)"))
         let problems = shapeProblems(in: source)
         #expect(problems.map(\.code) == [Diagnostic.Code(301)])
         #expect(problems.first?.span == source["❶"], "\(problems.map { source.render($0) })")
     }
 
-    @Test func `a slip in the middle of a message is pointed at`() {
+    @Test func `a syntax error inside a message points at its line`() {
         let source = MarkedSource(
             runbook(
                 withStep: """

@@ -28,7 +28,7 @@ import Testing
         )
     }
 
-    @Test func `on a terminal long words are broken at blanks, and in a pipe they are not`() {
+    @Test func `long messages wrap on a terminal, but not in a pipe`() {
         let source = MarkedSource(path: "drain.yaml", "steps:\n  - id: ❶drain❶\n")
         let help = "rename one of them; 'next' and 'undo' refer to steps by id, and so do people"
         let diagnostic = Self.problem(at: source["❶"], help: help)
@@ -48,7 +48,7 @@ import Testing
         #expect(source.render(diagnostic).hasSuffix("\nhelp: \(help)"))
     }
 
-    @Test func `a line of printable characters is shown as one with others is`() {
+    @Test func `ASCII and non-ASCII lines are rendered alike`() {
         for line in ["  - id: drain   ", "  - id: drain", "x"] {
             let plain = MarkedSource(path: "a.yaml", "\(line)\n")
             let start = line.utf8.count - line.drop { $0 == " " }.utf8.count
@@ -90,7 +90,7 @@ import Testing
         )
     }
 
-    @Test func `without a line only words are shown`() {
+    @Test func `a diagnostic without a line shows only its message`() {
         let file = SourceFile(path: "a.yaml", text: "x")
         let diagnostic = Self.problem(at: .wholeFile("a.yaml"), [.init(message: "nothing is near")])
         #expect(file.render(diagnostic) == "a.yaml: error[RB0007]: 'x' is wrong\nnote: nothing is near")
@@ -99,7 +99,7 @@ import Testing
         #expect(file.render(Self.problem(at: elsewhere)) == "b.yaml:1:1: error[RB0007]: 'x' is wrong")
     }
 
-    @Test func `carets stand under wide characters, tabs and clusters`() {
+    @Test func `carets align under wide characters, tabs and grapheme clusters`() {
         let source = MarkedSource(path: "w", "备份:\t❶数据👩‍🚒e\u{301}❶ tail")
         #expect(
             source.render(Self.problem(at: source["❶"])) == """
@@ -175,7 +175,7 @@ import Testing
         )
     }
 
-    @Test func `what a terminal would obey is shown instead`() {
+    @Test func `terminal control characters are escaped`() {
         let source = MarkedSource(path: "c\u{1B}[2J", "a: ❶\u{1B}[2J\u{202E}b❶\r\n")
         var diagnostic = Self.problem(at: source["❶"])
         diagnostic.message = "one\ntwo \u{7}"

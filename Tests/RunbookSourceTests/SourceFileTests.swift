@@ -36,7 +36,7 @@ import Testing
         #expect(file.line(1) == "ab")
     }
 
-    @Test func `scalar numbers and byte offsets are opposites`() {
+    @Test func `scalar indexes and byte offsets convert both ways`() {
         var text = ""
         for index in 0..<600 {
             text += ["a", "é", "数", "👩", "\n"][index * 7 % 5]
@@ -59,7 +59,7 @@ import Testing
         #expect(file.wholeSpan == SourceSpan(path: "f", start: Self.position(1, 1, 0), end: Self.position(1, 1, 0)))
     }
 
-    @Test func `a part of a span is cut at its end`() {
+    @Test func `a subspan is clamped to the end of its span`() {
         let source = MarkedSource("é: ❶size(x)❶ y")
         let part = source.file.subspan(of: source["❶"], utf8Range: 5..<6)
         #expect(source.file.text(of: part) == "x")
@@ -68,7 +68,7 @@ import Testing
         #expect(source.file.subspan(of: source["❶"], utf8Range: 50..<60).isEmpty)
     }
 
-    @Test func `a megabyte on one line answers at once`() {
+    @Test func `positions in a one-megabyte line are found quickly`() {
         let file = SourceFile(path: "f", text: "é" + String(repeating: "a", count: 1_000_000))
         var columns = 0
         for offset in stride(from: 2, to: 1_000_000, by: 50) {
@@ -100,7 +100,7 @@ import Testing
         }
     }
 
-    @Test func `diagnostics are read by file, place and number`() {
+    @Test func `diagnostics sort by file, position and code`() {
         let a = MarkedSource(path: "a", "❶x❶ ❷y❷")
         let b = MarkedSource(path: "b", "❶x❶")
         func diagnostic(_ code: UInt16, _ span: SourceSpan) -> Diagnostic {
@@ -123,16 +123,16 @@ import Testing
         ("validate-cluster-state", "validate_cluster_state"), ("validat_clster_stat", "validate_cluster_state"),
         ("di", "id"), ("i", "id"),
     ])
-    func `a slip finds the name`(typo: String, name: String) {
+    func `a typo gets the intended name as a suggestion`(typo: String, name: String) {
         #expect(DidYouMean.suggestion(for: typo, among: Self.steps) == name)
     }
 
     @Test(arguments: ["", "x", "zz", "unrelated", "drainage", "drain"])
-    func `what is not near finds nothing`(name: String) {
+    func `a distant name gets no suggestion`(name: String) {
         #expect(DidYouMean.suggestion(for: name, among: Self.steps) == nil)
     }
 
-    @Test func `the order of candidates does not show`() {
+    @Test func `a suggestion does not depend on the order of candidates`() {
         #expect(DidYouMean.suggestion(for: "bat", among: ["cat", "rat", "bar"]) == "bar")
         #expect(DidYouMean.suggestion(for: "bat", among: ["rat", "bar", "cat"]) == "bar")
         #expect(DidYouMean.help(for: "drian", among: Self.steps) == "did you mean 'drain'?")

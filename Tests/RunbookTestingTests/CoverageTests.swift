@@ -13,7 +13,7 @@ import Testing
         plan.transitions.map { "\($0.place.line) \($0.step), \($0.exit.text) → \($0.destination)" }
     }
 
-    @Test func `every way out of every verb is a transition`() throws {
+    @Test func `every exit of every verb is a transition`() throws {
         let plan = try Tried.plan(
             text: """
                 runbook: every_verb
@@ -68,7 +68,7 @@ import Testing
         )
     }
 
-    @Test func `what is walked, excused and never walked adds up`() throws {
+    @Test func `covered, exempt and uncovered transitions add up`() throws {
         let tests = """
             tests: runbook.yaml
             cases:
@@ -95,7 +95,7 @@ import Testing
         #expect(report.text().contains("  runbook.yaml:23: may_i, denied → hand_over\n"))
     }
 
-    @Test func `only some of the cases say nothing of transitions`() throws {
+    @Test func `a filtered test run reports no coverage`() throws {
         let tests = """
             tests: runbook.yaml
             given: { cluster: { zookeeper: 3 }, start: { at: 0s } }
@@ -109,7 +109,7 @@ import Testing
         #expect(report.failed == 0)
     }
 
-    @Test func `undoing, and steps of another visit, are walked under their own names`() throws {
+    @Test func `undo steps and repeated visits are covered under their own names`() throws {
         let plan = try Tried.plan(
             text: """
                 runbook: undone
@@ -152,7 +152,7 @@ import Testing
         #expect(walked.contains { $0.place == undo.place && $0.exit.text == "succeeded" })
     }
 
-    @Test func `an excuse for what was walked is pointed at`() throws {
+    @Test func `an exemption for a covered transition is reported`() throws {
         let source = MarkedSource(
             """
             tests: runbook.yaml

@@ -42,7 +42,7 @@ import Testing
         return Incident(name: name, title: scenario.title ?? "", unguarded: unguarded, guarded: guarded)
     }
 
-    @Test func `there are incidents, each with a runbook that was not guarded`() throws {
+    @Test func `every incident has an unguarded runbook`() throws {
         #expect(Self.names.count >= 16)
         let expected = Self.names.flatMap { ["\($0).scenario.yaml", "\($0).yaml"] }
         #expect(Self.files.filter { $0.hasSuffix(".yaml") } == expected.sorted())
@@ -51,7 +51,7 @@ import Testing
     // The shipped runbook does no harm in any scenario, for any random durations, and avoids what the unguarded
     // automation did.
     @Test(arguments: names)
-    func `ours does no harm where automation without guards did`(name: String) throws {
+    func `the guarded runbook does no harm where the unguarded one did`(name: String) throws {
         for seed: UInt64 in 1...5 {
             let incident = try Self.incident(name, seed: seed)
             #expect(!incident.title.isEmpty)
@@ -72,7 +72,7 @@ import Testing
         }
     }
 
-    @Test func `the worlds are as bad as they were`() throws {
+    @Test func `the unguarded runbooks reproduce the incidents' damage`() throws {
         let incidents = try Self.names.map { try Self.incident($0) }
         let harmed = incidents.filter { !$0.unguarded.isHarmless }.map(\.name)
         #expect(harmed == ["aws_2025_stale_check", "bitnami_32542_empty_majority"])
@@ -81,13 +81,13 @@ import Testing
     }
 
     @Test(arguments: ["broker_cascade", "wikimedia_2016_restart_of_all"])
-    func `what is sent at once is told from what is sent one after the other`(name: String) throws {
+    func `concurrent commands are distinguished from sequential ones`(name: String) throws {
         let incident = try Self.incident(name)
         #expect(incident.unguarded.acts.contains { $0.hasSuffix(" (3 at once)") }, "\(incident.unguarded.acts)")
         #expect(!incident.guarded.acts.contains { $0.contains("at once") }, "\(incident.guarded.acts)")
     }
 
-    @Test func `the table fits a terminal, tells of every incident, and is the one in the documentation`() throws {
+    @Test func `the table fits a terminal, lists every incident, and matches the documentation`() throws {
         let table = Incident.table(try Self.names.map { try Self.incident($0) })
         #expect(try Tried.text("docs/incidents.md").contains(table), "\(table)")
         #expect(table.split(separator: "\n").allSatisfy { $0.count <= 124 }, "\(table)")
@@ -96,7 +96,7 @@ import Testing
         }
     }
 
-    @Test func `programs get the same`() throws {
+    @Test func `the JSON report has the same data`() throws {
         let incident = try Self.incident("bitnami_32542_empty_majority")
         let text = Incident.json([incident]).prettyText
         for part in [

@@ -36,7 +36,7 @@ import Testing
         "notices: [{ to: oncall, severity: info, says: serving again }]", "notices: [All members of practice]",
         "ends_within: 3m", "ends_after: 2m", "outcome: succeeded, reason: ''",
     ])
-    func `what is so is expected rightly`(expectation: String) throws {
+    func `a correct expectation passes`(expectation: String) throws {
         let report = try Self.run(expecting: expectation)
         #expect(report.failures == [], "\(report.failures.map(\.message))")
     }
@@ -60,14 +60,14 @@ import Testing
         ("ends_after: 5m", "expected the run to take at least 5m, but it took 2m"),
         ("harm: true", "expected harm, but the run caused none"),
     ])
-    func `what is not so fails, with what was instead`(expectation: String, message: String) throws {
+    func `a wrong expectation fails with the actual result`(expectation: String, message: String) throws {
         let report = try Self.run(expecting: expectation)
         #expect(!report.isPassed)
         #expect(report.failures.contains { $0.message.hasPrefix(message) }, "\(report.failures.map(\.message))")
         #expect(report.failures.allSatisfy { $0.span.start.line == 9 })
     }
 
-    @Test func `a run that has not ended has not ended in time`() throws {
+    @Test func `an unfinished run fails a time expectation`() throws {
         let report = try Self.run(expecting: "outcome: unfinished, ends_within: 2m", "until: 1m")
         #expect(
             report.failures.map(\.message) == ["expected the run to end within 2m, but it had not finished after 50s"]
@@ -75,7 +75,7 @@ import Testing
     }
 
     // Under the daemon, each run is checked against the expectations separately, not all together or only the last.
-    @Test func `each run of a watch is judged by itself`() throws {
+    @Test func `each triggered run is checked separately`() throws {
         func failures(_ more: String) throws -> [String] {
             let plan = try Tried.plan(
                 text: """
@@ -108,7 +108,7 @@ import Testing
         #expect(failed.first?.hasSuffix(" was failed") == true)
     }
 
-    @Test func `harm that nobody expects fails a case`() throws {
+    @Test func `unexpected harm fails a case`() throws {
         // Two empty members find each other before the one that holds the data can vote.
         let world = "durations: { start_member: 1s, election: 200ms }"
         let report = try Tried.run(
@@ -139,7 +139,7 @@ import Testing
         #expect(expected.failures == [])
     }
 
-    @Test func `a case with seeds fails with the first that breaks it`() throws {
+    @Test func `a case with several seeds reports the first failing seed`() throws {
         let more = "seeds: 40\n    durations: { start_member: { min: 1s, max: 50s } }"
         let report = try Self.run(expecting: "outcome: succeeded, ends_after: 2m30s", more)
         #expect(!report.isPassed)

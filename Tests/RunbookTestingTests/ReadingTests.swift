@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 @Suite struct ReadingTests {
-    @Test func `a case has what is given, merged key by key`() throws {
+    @Test func `a case is merged key by key with the given section`() throws {
         let file = try Self.file(
             """
             tests: runbook.yaml
@@ -64,7 +64,7 @@ import Testing
         #expect(file.cases[1].name.span.start.line == 7)
     }
 
-    @Test func `everything that can be expected is read`() throws {
+    @Test func `every kind of expectation is read`() throws {
         let file = try Self.file(
             """
             tests: ../runbook.yaml
@@ -113,7 +113,7 @@ import Testing
         ("tests: a.yaml\ncases: [❶x❶]", 600), ("tests: a.yaml\ncases: [{ ❶case❶: 1 }]", 643),
         ("tests: a.yaml\n❶case❶: []\ncases: [{ case: a, cluster: { brokers: 1 }, expect: { outcome: failed } }]", 601),
     ])
-    func `the file has a shape`(text: String, code: UInt16) throws {
+    func `the file's structure is validated`(text: String, code: UInt16) throws {
         let source = MarkedSource(path: "x.test.yaml", text + "\n")
         let (file, diagnostics) = Tried.read(source.file)
         #expect(file == nil)
@@ -135,7 +135,7 @@ import Testing
         ("table: [{ row: a, ❶case❶: b }]\n    expect: { outcome: failed }", 601),
         ("table: [{ row: a }, { row: ❶a❶ }]\n    expect: { outcome: failed }", 642),
     ])
-    func `a mistake is found at its place`(text: String, code: UInt16) throws {
+    func `an error is reported at its position`(text: String, code: UInt16) throws {
         let source = MarkedSource(
             path: "x.test.yaml",
             "tests: a.yaml\ngiven: { cluster: { brokers: 2 } }\ncases:\n  - case: wrong\n    \(text)\n"
@@ -146,7 +146,7 @@ import Testing
         #expect(diagnostics.map(\.span) == [source["❶"]])
     }
 
-    @Test func `a mistake in what is given is told once`() throws {
+    @Test func `an error in the given section is reported once`() throws {
         let source = MarkedSource(
             path: "x.test.yaml",
             """
@@ -162,7 +162,7 @@ import Testing
         #expect(diagnostics.map(\.span) == [source["❶"]])
     }
 
-    @Test func `names are held against the runbook`() throws {
+    @Test func `names are checked against the runbook`() throws {
         let source = MarkedSource(
             path: "x.test.yaml",
             """
@@ -193,7 +193,7 @@ import Testing
         ("may_i/start", false), ("start#0", false), ("look[1]", false), ("finally/look", false), ("undo/look", false),
         ("start_each[01]/start", false),
     ])
-    func `a step is named with those that are around it, or not at all`(name: String, isKnown: Bool) throws {
+    func `a nested step must be named with its enclosing steps`(name: String, isKnown: Bool) throws {
         let text = """
             tests: a.yaml
             cases: [{ case: a, cluster: { zookeeper: 3 }, start: { at: 0s }, expect: { avoids: ["\(name)"] } }]
@@ -203,7 +203,7 @@ import Testing
     }
 
     // One check reports everything. Fixing an unknown node must not then reveal an unknown step.
-    @Test func `what is wrong with a scenario hides neither names nor parameters`() throws {
+    @Test func `a scenario error hides neither name nor parameter errors`() throws {
         let source = MarkedSource(
             path: "x.test.yaml",
             """
@@ -228,7 +228,7 @@ import Testing
         #expect(all.map(\.span) == ["❶", "❷", "❸", "❹", "❺", "❻"].map { source[$0] })
     }
 
-    @Test func `aliases cannot make more cases than anybody waits for`() throws {
+    @Test func `aliases cannot expand beyond the case limit`() throws {
         let rows = (1...60).map { "    - { row: r\($0), seed: \($0) }" }.joined(separator: "\n")
         let cases = (1...60).map { "  - { case: c\($0), table: *rows, expect: { outcome: failed } }" }
         let text = """

@@ -54,7 +54,7 @@ import Testing
         #expect(report.text().hasSuffix("1 of 2 cases passed, 1 failed; 16 transitions are not covered"))
     }
 
-    @Test func `the report for servers is well-formed and says the same`() throws {
+    @Test func `the JUnit report is well-formed and has the same results`() throws {
         let report = try Tried.run(Self.tests, of: Tried.firstRunbook())
         final class Reader: NSObject, XMLParserDelegate {
             var elements: [String: Int] = [:]
@@ -85,7 +85,7 @@ import Testing
         #expect(report.junit.contains("tests=\"2\" failures=\"1\" errors=\"0\""))
     }
 
-    @Test func `the report for programs has cases, comparison and coverage`() throws {
+    @Test func `the JSON report has cases, comparison and coverage`() throws {
         let report = try Tried.run(Self.tests, of: Tried.firstRunbook())
         let json = try JSON(parsing: Array(report.json.prettyText.utf8))
         #expect(json["passed"] == .int(1) && json["failed"] == .int(1) && json["never_walked"] == .int(16))

@@ -14,7 +14,7 @@ import Testing
     }
 
     @Test(arguments: try Tried.shipped())
-    func `every case passes, and every transition is walked or excused`(path: String) throws {
+    func `every case passes, and every transition is covered or exempt`(path: String) throws {
         let (report, diagnostics) = try Self.run(path)
         #expect(diagnostics == [])
         #expect(report.failed == 0, "\(report.text())")
@@ -82,7 +82,7 @@ import Testing
             planted: "exit_status == 3\n        next: ask_cto"
         ),
     ])
-    func `a planted mistake makes a case fail`(mutant: Mutant) throws {
+    func `a planted bug makes a case fail`(mutant: Mutant) throws {
         let text = try Tried.text("runbooks/\(mutant.runbook).yaml")
         try #require(text.contains(mutant.original))
         let plan = try Tried.plan(text: text.replacing(mutant.original, with: mutant.planted, maxReplacements: 1))

@@ -37,7 +37,7 @@ import Testing
         return try #require(checked.plan, "\(checked.diagnostics)")
     }
 
-    @Test func `one that heals what is down may start by itself`() throws {
+    @Test func `a runbook that recovers a failed node may start automatically`() throws {
         let plan = try Self.plan(
             """
               - id: start
@@ -50,7 +50,7 @@ import Testing
         #expect(TrialRun.objection(to: plan, in: Self.inventory) == nil)
     }
 
-    @Test func `one that waits for ever may not`() throws {
+    @Test func `a runbook that waits forever may not start automatically`() throws {
         let plan = try Self.plan(
             """
               - id: wait
@@ -62,7 +62,7 @@ import Testing
         #expect(objection.contains("with a healthy cluster did not finish"))
     }
 
-    @Test func `one that loses data may not`() throws {
+    @Test func `a runbook that loses data may not start automatically`() throws {
         let plan = try Self.plan(
             """
               - id: stop

@@ -26,7 +26,7 @@ import Testing
         #expect(Self.codes(of: text) == [8])
     }
 
-    @Test func `the border of the depth is where it is said to be`() {
+    @Test func `the depth limit is exact`() {
         func nest(_ depth: Int) -> String {
             String(repeating: "[", count: depth) + String(repeating: "]", count: depth)
         }
@@ -76,13 +76,13 @@ import Testing
             ("\u{202E}", [6]), ("*a ", [18, 27]), ("\"\n", [27]), ("a\n", []), ("&a ", [27]), ("{", [8]),
         ] as [(String, [UInt16])]
     )
-    func `whatever is repeated is answered soon, and not a thousandfold`(part: String, codes: [UInt16]) {
+    func `repeated errors are reported quickly and capped`(part: String, codes: [UInt16]) {
         let found = Self.codes(of: String(repeating: part, count: 500_000 / part.utf8.count))
         #expect(found.count <= 100)
         #expect(Set(found) == Set(codes))
     }
 
-    @Test func `hundreds of mistakes give a hundred diagnostics`() {
+    @Test func `diagnostics are capped at one hundred`() {
         #expect(Self.codes(of: String(repeating: "- !x y\n", count: 500)).count == 100)
         #expect(
             Self.codes(of: String(repeating: "- !x y\n", count: 500), limits: YAMLLimits(diagnostics: 7)).count == 7

@@ -122,7 +122,7 @@ struct Mistake: CustomTestStringConvertible {
         Mistake("a: [1,❶,❶2]", 32, "there is no value before this ','"),
     ]
 
-    @Test func `the same mistake in the keys beside it is told, too`() throws {
+    @Test func `the same error in sibling keys is added as a note`() throws {
         let source = MarkedSource(
             "s:\n  a: 'x' ❶in [1]❶\n  b: 'y' # c\n  c: \"z\" ❷in [2]❷\n  d: 'it''s'\nt:\n  e: 'x' in [3]\n"
         )
@@ -131,7 +131,7 @@ struct Mistake: CustomTestStringConvertible {
         #expect(diagnostics.first?.notes.map(\.span) == [source["❷"]])
     }
 
-    @Test func `a key without the space behind its colon is read as what was meant`() throws {
+    @Test func `a key without a space after its colon is reported and recovered`() throws {
         let document = YAMLDocument.parse(SourceFile(path: "a.yaml", text: "a: { port:80, host: b }\n"))
         let port = try #require(document.root?["a"]?["port"]?.scalar)
         #expect(port.text == "80" && port.span.start.column == 11)
@@ -139,7 +139,7 @@ struct Mistake: CustomTestStringConvertible {
     }
 
     @Test(arguments: Self.characters + Self.documents + Self.contents + Self.indentation + Self.syntax)
-    func `a mistake is named where it is made`(mistake: Mistake) throws {
+    func `an error is reported at its position`(mistake: Mistake) throws {
         let source = MarkedSource(mistake.marked)
         let diagnostics = YAMLDocument.parse(source.file).diagnostics
         let diagnostic = try #require(diagnostics.first)
@@ -150,7 +150,7 @@ struct Mistake: CustomTestStringConvertible {
         #expect(diagnostic.help != nil)
     }
 
-    @Test func `mistakes that do not stop libyaml are all found, in order`() throws {
+    @Test func `errors that do not stop libyaml are all found, in order`() throws {
         let source = MarkedSource(
             """
             a: ❶!!int❶ 5
@@ -199,7 +199,7 @@ struct Mistake: CustomTestStringConvertible {
         #expect(YAMLDocument.parse(source).diagnostics.first?.help == "did you mean '*base'?")
     }
 
-    @Test func `a merge of something else is refused`() throws {
+    @Test func `merging a value that is not a mapping is refused`() throws {
         let source = MarkedSource("a: &a 1\nb: { <<: ❶*a❶, c: 1 }")
         let diagnostics = YAMLDocument.parse(source.file, features: .configuration).diagnostics
         #expect(diagnostics.map(\.code.number) == [17])
@@ -215,7 +215,7 @@ struct Mistake: CustomTestStringConvertible {
         #expect(document.diagnostics.first?.span == .wholeFile("e.yaml"))
     }
 
-    @Test func `a value at the root is no empty file`() {
+    @Test func `a scalar at the root is not an empty file`() {
         for text in ["null", "~", "''", "x", "[]"] {
             #expect(YAMLDocument.parse(SourceFile(path: "r", text: text)).isUsable, "\(text)")
         }
@@ -235,7 +235,7 @@ struct Mistake: CustomTestStringConvertible {
     }
 
     @Test(arguments: [[0xE9], [0xC3], [0xED, 0xA0, 0x80], [0xC0, 0xAF], [0xF8]] as [[UInt8]])
-    func `a byte that is not UTF-8 has a place`(damage: [UInt8]) throws {
+    func `an invalid UTF-8 byte is reported at its position`(damage: [UInt8]) throws {
         let document = YAMLDocument.parse(path: "u", bytes: Array("a: é\nb: ".utf8) + damage + Array(" x\n".utf8))
         let diagnostic = try #require(document.diagnostics.first)
         #expect(diagnostic.code.number == 3)
@@ -243,7 +243,7 @@ struct Mistake: CustomTestStringConvertible {
         #expect(document.file.render(diagnostic).contains("b: \u{FFFD}"))
     }
 
-    @Test func `a replacement character of the author's own is fine`() {
+    @Test func `a literal replacement character is accepted`() {
         let document = YAMLDocument.parse(path: "u", bytes: Array("a: \u{FFFD}\n".utf8))
         #expect(document.isUsable)
     }

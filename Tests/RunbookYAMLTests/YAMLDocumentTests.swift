@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite struct YAMLDocumentTests {
-    @Test func `every key and value knows both its ends`() throws {
+    @Test func `every key and value has its start and end`() throws {
         let source = MarkedSource(
             """
             # comment
@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test(arguments: ["", "\u{FEFF}"], ["\n", "\r\n"])
-    func `positions agree with the file's own, whatever the line ends`(mark: String, newline: String) throws {
+    func `positions agree with the source file for any line ending`(mark: String, newline: String) throws {
         let text = "é: 数据\nb: |\n  x é\n\n\nlist:\n- 👩‍🚒: \"q\"\n- [é, é, {é: 1}]\nlast: x"
         let source = SourceFile(path: "p", text: mark + text.replacing("\n", with: newline))
         let document = YAMLDocument.parse(source)
@@ -77,7 +77,7 @@ import Testing
         )
     }
 
-    @Test func `anchors belong to no span, and aliases bring values in`() throws {
+    @Test func `spans exclude anchors, and aliases are resolved`() throws {
         let source = MarkedSource(
             """
             a: &one ❶text❶
@@ -119,7 +119,7 @@ import Testing
         #expect(root["list"]?["a"]?.scalar?.text == "2")
     }
 
-    @Test func `a document may be marked as one, and say its version`() {
+    @Test func `document markers and version directives are accepted`() {
         for text in ["---\na: 1\n", "a: 1\n...\n# bye\n", "# c\n%YAML 1.2 # v\n---\na: 1", "--- {a: 1}\n...\n\n"] {
             let document = YAMLDocument.parse(SourceFile(path: "d", text: text))
             #expect(document.diagnostics == [], "\(text)")

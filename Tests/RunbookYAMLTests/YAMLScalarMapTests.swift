@@ -70,7 +70,7 @@ import Testing
         #expect(scalar.span(ofUTF8Range: 2..<3) == source["❶"])
     }
 
-    @Test func `empty ranges stand before what follows, and at the end`() throws {
+    @Test func `an empty range maps to before the next character, or to the end`() throws {
         let source = MarkedSource("v: >\n  ab\n  ❶cd❷\n")
         let scalar = try Self.scalar(in: source)
         #expect(scalar.span(ofUTF8Range: 3..<3) == source["❶"])
@@ -79,7 +79,7 @@ import Testing
         #expect(try Self.scalar(in: empty).span(ofUTF8Range: 0..<0) == empty["❶"])
     }
 
-    @Test func `ranges outside the text are cut`() throws {
+    @Test func `ranges outside the text are clamped`() throws {
         let source = MarkedSource("v: a❶b❶")
         #expect(try Self.scalar(in: source).span(ofUTF8Range: 1..<99) == source["❶"])
     }

@@ -27,7 +27,7 @@ import Testing
     @Test(arguments: [
         "yes", "no", "on", "off", "y", "NO", "010", "-010", "00", "1_000", "12:30:45", "190:20", "2026-01-31",
     ])
-    func `what older readers take for something else is ambiguous text`(text: String) {
+    func `a scalar that YAML 1.1 reads differently is ambiguous`(text: String) {
         #expect(Self.scalar(text).resolved == .string(text))
         #expect(Self.scalar(text).looksAmbiguous)
         #expect(!Self.scalar(text, .singleQuoted).looksAmbiguous)
@@ -38,12 +38,12 @@ import Testing
         "_1",
         "30s", "10.0.0.1", "1..3", "role:sre", "a:1", "in", "-.", "1e999", "Yes sir", "5:", "::1", "nan", "inf",
     ])
-    func `everything else is text that nobody doubts`(text: String) {
+    func `other scalars are unambiguous strings`(text: String) {
         #expect(Self.scalar(text).resolved == .string(text))
         #expect(!Self.scalar(text).looksAmbiguous)
     }
 
-    @Test func `the warning says who would read it how`() {
+    @Test func `the warning explains how other parsers read the scalar`() {
         #expect(
             Diagnostic.ambiguousScalar(Self.scalar("no")).message
                 == "'no' is text here, but older YAML parsers read it as a boolean"

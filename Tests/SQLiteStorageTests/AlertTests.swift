@@ -12,7 +12,7 @@ import Testing
         AlertRow(runbook: runbook, subject: subject, began: began, at: 1_000, body: "{}")
     }
 
-    @Test func `what has an answer is found by its runbook, the newest first`() async throws {
+    @Test func `answered alerts are listed by runbook, newest first`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let rows = [("a", 1), ("a", 2), ("b", 3), ("a", 4)].map { runbook, at in
@@ -25,7 +25,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `the same is taken once, and known after a restart`() async throws {
+    @Test func `alerts are deduplicated, also across a restart`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let first = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("a")])
@@ -40,7 +40,7 @@ import Testing
         await again.close()
     }
 
-    @Test func `a delivery that its sender named is taken once, whatever is in it`() async throws {
+    @Test func `a delivery with an id is accepted once regardless of its content`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         func take(_ subject: String, runbook: String = "drain", from sender: String = "deploy") async throws -> Bool {
@@ -59,7 +59,7 @@ import Testing
 
     // No alert is acted on twice, whatever crashes. The run and the alert's answer share one transaction, so a second
     // run for the same alert must fail and leave nothing behind.
-    @Test func `a run is the one answer of an alert`() async throws {
+    @Test func `creating a run answers its alert`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `an alert that nothing answers yet holds up no flush`() async throws {
+    func `an unanswered alert does not delay a flush`() async throws {
         let place = TemporaryStore()
         var faults = StoreFaults()
         faults.answerMilliseconds = 600_000
@@ -161,7 +161,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a name that is taken leaves the alert without an answer`() async throws {
+    @Test func `a duplicate run id leaves the alert unanswered`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let number = try #require(try await store.takeAlerts([Self.row("a")])[0])
@@ -171,7 +171,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `what is over or answered waits no more, and is forgotten in time`() async throws {
+    @Test func `resolved and answered alerts stop waiting, and are eventually pruned`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let numbers = try await store.takeAlerts([Self.row("a"), Self.row("b"), Self.row("c")]).compactMap { $0 }

@@ -24,7 +24,7 @@ import Testing
         #expect(try await store.records(of: "r1", from: 40).isEmpty)
     }
 
-    @Test func `records outlive the engine, and the next one goes on behind them`() async throws {
+    @Test func `records survive the engine, and the next engine appends after them`() async throws {
         let place = TemporaryStore()
         let first = try place.open()
         try await first.createRun(.sample("r1"))
@@ -37,7 +37,7 @@ import Testing
 
     // The write-ahead log stays bounded, although commits no longer checkpoint it. The test writes several times its
     // limit, one record at a time.
-    @Test func `the log is folded into the database behind the commits`() async throws {
+    @Test func `the WAL is checkpointed in the background`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))
@@ -125,7 +125,7 @@ import Testing
         try await store.append([.sample("r1", 2)])
     }
 
-    @Test func `an unknown run and a second run of one name are refused`() async throws {
+    @Test func `an unknown run and a duplicate run id are refused`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))
@@ -134,7 +134,7 @@ import Testing
         #expect(await Self.code { _ = try await store.records(of: "r2") } == .unknownRun("r2"))
     }
 
-    @Test func `what could not come back unchanged is refused before it is queued`() async throws {
+    @Test func `a record that would not round-trip is refused before it is queued`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))
@@ -156,7 +156,7 @@ import Testing
         #expect(try await store.records(of: "r1") == [huge])
     }
 
-    @Test func `a read returns no more than its limit, and goes on from there`() async throws {
+    @Test func `reads are paginated by their limit`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))

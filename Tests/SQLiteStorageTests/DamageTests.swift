@@ -42,14 +42,14 @@ import Testing
         "UPDATE record SET kind = 'other' WHERE sequence = 2",
         "UPDATE record SET checksum = checksum + 1 WHERE sequence = 2",
     ])
-    func `whatever is changed about a record is found`(sql: String) async throws {
+    func `a change to any field of a record is detected`(sql: String) async throws {
         let place = try await Self.filled()
         try RawSQLite.execute(sql, at: place.database)
         let store = try place.open(.readOnly)
         #expect(await AppendTests.code { _ = try await store.records(of: "r1") } == .corrupt(run: "r1", sequence: 2))
     }
 
-    @Test func `a run whose fixed facts were changed does not fit its records`() async throws {
+    @Test func `a change to a run's immutable fields is detected`() async throws {
         let place = try await Self.filled()
         try RawSQLite.execute("UPDATE run SET plan_digest = 'sha256:01'", at: place.database)
         let store = try place.open()
@@ -97,7 +97,7 @@ import Testing
         #expect(try await place.open().records(of: "r1").count == Int(acknowledged))
     }
 
-    @Test func `everybody who waits learns that the disk failed`() async throws {
+    @Test func `a disk failure is reported to every waiting writer`() async throws {
         struct Broken: Error {}
         let place = TemporaryStore()
         let setUp = try place.open()

@@ -61,7 +61,7 @@ private struct PowerFailure: Error {}
         (RetentionPolicy(endedBefore: 10_000, olderThan: 10_000), ["run-1", "run-2", "run-3", "run-4"]),
         (RetentionPolicy(endedBefore: 10_000), []), (RetentionPolicy(endedBefore: 10_000, keeping: 9), []),
     ])
-    func `what is old or one too many goes, and what has not ended stays`(
+    func `old and excess runs are pruned, and unfinished runs are kept`(
         rule: RetentionPolicy,
         expected: [String]
     ) async throws {
@@ -87,7 +87,7 @@ private struct PowerFailure: Error {}
 
     // After a crash at any point, a run is either complete or invisible, and the next sweep continues. The test fails
     // each of the sweep's transactions in a separate store, and reopens it.
-    @Test func `an engine that ends in between leaves nothing that anybody trips over`() async throws {
+    @Test func `a crash during pruning leaves the store consistent`() async throws {
         let rule = RetentionPolicy(endedBefore: 10_000, olderThan: 2_500)
         var cut = 0
         while true {
@@ -125,7 +125,7 @@ private struct PowerFailure: Error {}
         #expect(cut == 6)
     }
 
-    @Test func `an inventory is stored once for all runs that have it, and goes with the last of them`() async throws {
+    @Test func `an inventory is stored once, and pruned with its last run`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let inventories = ["old", "new"].map { SharedText(digest: "sha256:\($0)", body: #"{"nodes":["\#($0)"]}"#) }
@@ -149,7 +149,7 @@ private struct PowerFailure: Error {}
         await store.close()
     }
 
-    @Test func `a tombstone goes when nobody can ask for it any more`() async throws {
+    @Test func `a tombstone is pruned when it can no longer be needed`() async throws {
         let place = try await Self.filled()
         let store = try place.open()
         _ = try await Self.sweep(store, RetentionPolicy(endedBefore: 10_000, olderThan: 2_500))

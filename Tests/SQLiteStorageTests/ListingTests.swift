@@ -15,7 +15,7 @@ import Testing
         return (place, store)
     }
 
-    @Test func `a run comes back as it was created`() async throws {
+    @Test func `a run round-trips through the store`() async throws {
         let (_, store) = try await Self.filled()
         #expect(try await store.run("ab1") == .sample("ab1"))
     }
@@ -28,7 +28,7 @@ import Testing
         #expect(try await store.runs(.identifierPrefix("ab")).map(\.id) == ["ab", "ab2", "ab1"])
     }
 
-    @Test func `a run is found by the start of its name if only one starts so`() async throws {
+    @Test func `a run is found by a unique prefix of its id`() async throws {
         let (_, store) = try await Self.filled()
         #expect(try await store.findRun("c").id == "cd3")
         #expect(try await store.findRun("ab2").id == "ab2")

@@ -14,7 +14,7 @@ import Testing
         #expect(durability == Durability(journalMode: "wal", synchronous: 2, mappedBytes: 0))
     }
 
-    @Test func `folder and files are for their owner alone`() async throws {
+    @Test func `only the owner can access the directory and its files`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))
@@ -28,7 +28,7 @@ import Testing
         await store.close()
     }
 
-    @Test func `a second engine is refused and told who the first one is`() throws {
+    @Test func `a second engine is refused with the first one's process id`() throws {
         let place = TemporaryStore()
         let store = try place.open()
         let error = #expect(throws: StoreError.self) { try place.open() }
@@ -39,7 +39,7 @@ import Testing
 
     // A stopped engine releases the directory, whatever else the process does. Between fork and exec a child holds all
     // of its parent's descriptors, which the test simulates by duplicating the lock's.
-    @Test func `a child that is just being started does not keep the folder`() async throws {
+    @Test func `a child process that is starting does not keep the store locked`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         let descriptors = try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd").compactMap { Int32($0) }
@@ -87,7 +87,7 @@ import Testing
 
     // A late reader gets an error instead of crashing the process. Many readers read repeatedly while the store is
     // closed, and each must eventually be refused.
-    @Test func `a store that is closed under its readers tells them so`() async throws {
+    @Test func `readers of a closed store get an error`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         await withTaskGroup(of: StoreError.Code?.self) { group in
@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    @Test func `a closed store refuses work, and the folder is free again`() async throws {
+    @Test func `a closed store refuses work and releases its lock`() async throws {
         let place = TemporaryStore()
         let store = try place.open()
         try await store.createRun(.sample("r1"))
@@ -118,7 +118,7 @@ import Testing
         try await next.append([.sample("r1", 1)])
     }
 
-    @Test func `a store that is let go frees its folder`() throws {
+    @Test func `a deallocated store releases its lock`() throws {
         let place = TemporaryStore()
         _ = try place.open()
         #expect(try place.open().term == 2)
@@ -141,7 +141,7 @@ import Testing
         #expect(try await place.open(.readOnly).records(of: "r1").count == 20)
     }
 
-    @Test func `a reader finds no store where there is none, and makes none`() throws {
+    @Test func `a reader neither finds nor creates a missing store`() throws {
         let place = TemporaryStore()
         let missing = #expect(throws: StoreError.self) { try place.open(.readOnly) }
         #expect(missing?.code == .noStore)
@@ -167,7 +167,7 @@ import Testing
         #expect(try place.open().term == 2)
     }
 
-    @Test func `a file that is not ours is refused`() throws {
+    @Test func `a file that is not a Selfheal store is refused`() throws {
         let text = TemporaryStore()
         try Self.makeFolder(text)
         try Data("this is not a database, and long enough to show it".utf8).write(
@@ -181,7 +181,7 @@ import Testing
         #expect(error?.code == .foreignFile)
     }
 
-    @Test func `a linked folder, or one that others may write in, is refused with the cure`() throws {
+    @Test func `a symlinked or shared-writable directory is refused with the fix`() throws {
         let place = TemporaryStore()
         _ = try place.open()
         let link = place.folder + "-link"
@@ -199,7 +199,7 @@ import Testing
         #expect(error?.message.contains("chmod 700 '\(place.folder)'") == true)
     }
 
-    @Test func `a folder that cannot be made is named`() throws {
+    @Test func `a directory that cannot be created is named`() throws {
         let place = TemporaryStore()
         let error = #expect(throws: StoreError.self) {
             try SQLiteStore.open(folder: "\(place.folder)/missing/store", mode: .engine)

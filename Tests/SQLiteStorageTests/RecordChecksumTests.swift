@@ -27,7 +27,7 @@ import Testing
         }
     }
 
-    @Test func `what moves from one field to the next changes the checksum`() {
+    @Test func `moving bytes between fields changes the checksum`() {
         let one = JournalRecord(run: "ab", sequence: 1, at: 1, kind: "c", body: [])
         let two = JournalRecord(run: "a", sequence: 1, at: 1, kind: "bc", body: [])
         #expect(RecordChecksum.next(after: 7, one) != RecordChecksum.next(after: 7, two))

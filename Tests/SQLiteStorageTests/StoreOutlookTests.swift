@@ -7,7 +7,7 @@ import SQLiteStorage
 import Testing
 
 @Suite struct StoreOutlookTests {
-    @Test func `where nothing is yet, the place is judged and nothing is made`() async {
+    @Test func `the location of a missing store is checked without creating anything`() async {
         let store = TemporaryStore()
         let outlook = await StoreStatus.of(folder: "\(store.folder)/deep/er")
         let nearest = URL(fileURLWithPath: store.folder).deletingLastPathComponent().path
@@ -17,7 +17,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: store.folder))
     }
 
-    @Test func `a file in the way is no place for a store`() async throws {
+    @Test func `a file in the store's path makes the location unusable`() async throws {
         let file = NSTemporaryDirectory() + "selfheal-file-\(UUID().uuidString)"
         try Data().write(to: URL(fileURLWithPath: file))
         defer { try? FileManager.default.removeItem(atPath: file) }
@@ -47,7 +47,7 @@ import Testing
         #expect(error.code == .unsafeFolder)
     }
 
-    @Test func `the library tells its version`() {
+    @Test func `the library reports its version`() {
         #expect(SQLiteStore.libraryVersion.hasPrefix("3."))
     }
 }

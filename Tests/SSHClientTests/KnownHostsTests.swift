@@ -59,14 +59,14 @@ import Testing
     @Test(arguments: [
         "zk1 ssh-ed25519", "zk1", "@revoke zk1 \(key)", "|1|AAAA zk1 \(key)", "|2|a|b \(key)", "zk1 ssh-ed25519 AAAA",
     ])
-    func `a line that cannot be understood is an error with its number`(line: String) throws {
+    func `an invalid line is an error with its line number`(line: String) throws {
         let error = #expect(throws: KnownHosts.FormatError.self) {
             try self.accepted("zk2 \(Self.key)\n\(line)\n", "zk1")
         }
         #expect(error?.line == 2)
     }
 
-    @Test func `keys of types that nobody may use are passed over`() throws {
+    @Test func `keys of disallowed types are skipped`() throws {
         let text = "zk1 ssh-dss AAAAB3NzaC1kc3M=\nzk1 sk-ssh-ed25519@openssh.com AAAA\nzk1 \(Self.key)\n"
         #expect(try self.accepted(text, "zk1") == [Self.key])
     }
@@ -100,7 +100,7 @@ import Testing
         return error
     }
 
-    @Test func `a key of the file lets the host prove itself`() async throws {
+    @Test func `a key in the file authenticates the host`() async throws {
         let (server, host, file) = try self.server { ["[127.0.0.1]:\($0.port) \(try $0.hostKey())"] }
         let before = try Data(contentsOf: file)
         #expect(try await SSHClient().run("true", on: host, timeout: .seconds(30)).succeeded)
@@ -142,7 +142,7 @@ import Testing
         #expect(error.message.contains("certificate"))
     }
 
-    @Test func `a file that is missing, a folder, damaged or open to all is refused`() async throws {
+    @Test func `a missing, damaged or world-writable file, or a directory, is refused`() async throws {
         let (server, host, file) = try self.server { ["127.0.0.1 \(try $0.hostKey())"] }
         var broken = host
         for path in [server.file("missing").path, server.folder.path] {

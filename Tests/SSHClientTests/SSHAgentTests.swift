@@ -60,7 +60,7 @@ final class TestAgent: @unchecked Sendable {
     }
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
-    func `an agent's key lets us in, and of its keys only the named one is used`(type: String) async throws {
+    func `an agent authenticates with only the named key`(type: String) async throws {
         let server = try TestServer()
         let agent = try TestAgent(in: server.folder)
         try server.makeKey("stranger", type: "ed25519")
@@ -90,7 +90,7 @@ final class TestAgent: @unchecked Sendable {
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
-    @Test func `an agent that is gone is said to be`() async throws {
+    @Test func `an unavailable agent is reported`() async throws {
         let server = try TestServer()
         var host = try server.host()
         host.identity = .agent(socket: "/nonexistent/agent", publicKey: try server.publicKey("user"))

@@ -153,7 +153,7 @@ extension TestServer {
         }
     }
 
-    @Test func `a server that never finishes its answer is given up`() {
+    @Test func `a server that never finishes its response is abandoned`() {
         var fetch = HostCertificateFetch()
         #expect(fetch.receive(Array("SSH-2.0-test\r\n".utf8) + [0xFF, 0xFF, 0xFF, 0xFF]) == .send([]))
         #expect(fetch.receive([UInt8](repeating: 0, count: 1 << 20)) == .failed("it sent more than 262144 bytes"))

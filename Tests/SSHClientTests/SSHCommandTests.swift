@@ -18,7 +18,7 @@ import Testing
         self.client = try SSHClient()
     }
 
-    @Test func `output, error output and exit status come back as they were`() async throws {
+    @Test func `output, error output and exit status are returned unchanged`() async throws {
         let result = try await self.client.run(
             "printf 'a\\000b'; printf oops >&2; exit 7",
             on: self.host,
@@ -33,14 +33,14 @@ import Testing
     }
 
     @Test(arguments: ["ed25519", "ecdsa", "rsa"])
-    func `every kind of key lets us in`(type: String) async throws {
+    func `every key type authenticates`(type: String) async throws {
         try self.server.makeKey("mine", type: type)
         try self.server.authorize("mine")
         let host = try self.server.host(key: "mine")
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
-    @Test func `an objection at the last moment sends nothing, and leaves the connection as it is`() async throws {
+    @Test func `a last-moment veto sends nothing and keeps the connection`() async throws {
         let error = await #expect(throws: SSHError.self) {
             try await self.client.run("true", on: self.host, timeout: .seconds(30), objection: { "frozen" })
         }
@@ -74,7 +74,7 @@ import Testing
         #expect(result.exitStatus == 0)
     }
 
-    @Test func `output is shown while it arrives, and no more of it than is kept`() async throws {
+    @Test func `output is streamed up to the retained limit`() async throws {
         let shown = Shown()
         let result = try await self.client.run(
             "printf one; printf two >&2; printf 4567890",
@@ -152,7 +152,7 @@ import Testing
 
     // Every non-zero byte survives quoting, SSH and the login shell. The test prints one quoted word with all of them,
     // and some shell syntax.
-    @Test func `every byte but zero arrives when it is quoted`() async throws {
+    @Test func `every byte except NUL survives quoting`() async throws {
         let word = (1...255).map { UInt8($0) }
         let command = Array("printf %s ".utf8) + ShellWords.quote(word)
         let result = try await self.client.run(command, on: self.host, timeout: .seconds(30))
@@ -174,7 +174,7 @@ import Testing
         #expect(error?.code == .invalidCommand)
     }
 
-    @Test func `a shut-down client ends what it has and takes nothing more`() async throws {
+    @Test func `shutdown ends running commands and refuses new ones`() async throws {
         let watch = OutputWatch()
         async let running = sshError { () throws(SSHError) in
             try await self.client.run("echo; sleep 600", on: self.host, timeout: .seconds(60), onOutput: watch.handler)

@@ -18,7 +18,7 @@ struct SSHDroppedPacketsTests {
     // Drop all packets under a running command. The allowed time is far longer than detection takes, and far shorter
     // than the command's timeout.
     @Test(arguments: DroppingNetwork.Direction.allCases)
-    func `a peer behind dropped packets is given up, and reached again once they pass`(
+    func `a peer behind dropped packets is disconnected, and reconnected when they pass`(
         direction: DroppingNetwork.Direction
     ) async {
         await #expect(processExitsWith: .exitCode(7)) { [direction] in

@@ -11,7 +11,7 @@ import Testing
     // No client thread is inside the libraries when `exit` tears them down. A child process keeps eight threads busy
     // with key exchanges and exits in the middle of them, several times.
     @Test(arguments: 1...6)
-    func `a process that exits under its connections does not crash`(round: Int) async throws {
+    func `a process that exits with open connections does not crash`(round: Int) async throws {
         let server = try TestServer()
         let folder = server.folder.path
         let port = server.port

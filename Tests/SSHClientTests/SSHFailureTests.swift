@@ -13,7 +13,7 @@ import Testing
         self.client = try SSHClient()
     }
 
-    @Test func `a command that takes too long is given up, and the connection stays of use`() async throws {
+    @Test func `a command times out, and the connection stays usable`() async throws {
         let server = try TestServer()
         let host = try server.host()
         var configuration = SSHClient.Configuration()
@@ -31,7 +31,7 @@ import Testing
 
     // A server that keeps a session for each abandoned command does not fill up. The test abandons more commands than
     // one connection or the server's MaxSessions allows.
-    @Test func `given-up commands do not use up a host`() async throws {
+    @Test func `timed-out commands do not exhaust a host's channels`() async throws {
         let server = try TestServer()
         let host = try server.host()
         for _ in 0..<3 {
@@ -89,7 +89,7 @@ import Testing
         #expect(error?.commandMayHaveStarted == false)
     }
 
-    @Test func `a port that nobody listens on refuses`() async throws {
+    @Test func `a closed port is a refused connection`() async throws {
         let server = try TestServer()
         var host = try server.host()
         host.port = try TestServer.freePort()
@@ -99,7 +99,7 @@ import Testing
         #expect(error?.message.contains("alpha (127.0.0.1:\(host.port))") == true)
     }
 
-    @Test func `a port that swallows connections runs out of time while connecting`() async throws {
+    @Test func `a port that drops connections times out while connecting`() async throws {
         let listener = try Listener(backlog: 0)
         let clients = listener.fill()
         defer {
@@ -117,7 +117,7 @@ import Testing
         #expect(error?.message.contains("0.3 s") == true)
     }
 
-    @Test func `a listener that never greets runs out of time in the handshake`() async throws {
+    @Test func `a listener that never greets times out in the handshake`() async throws {
         let listener = try Listener(backlog: 8)
         let server = try TestServer()
         var host = try server.host()
@@ -182,7 +182,7 @@ import Testing
 
     // A dead pooled connection never causes a command to fail. The test repeatedly kills the connection and sends the
     // next command at the same moment.
-    @Test func `a command meets a connection that has just died and moves to another`() async throws {
+    @Test func `a command moves to another connection if its own has just died`() async throws {
         let server = try TestServer()
         let host = try server.host()
         for _ in 0..<20 {
@@ -194,7 +194,7 @@ import Testing
         }
     }
 
-    @Test func `a server with one place at a time serves eight commands at once`() async throws {
+    @Test func `a server with one session per connection serves eight concurrent commands`() async throws {
         let server = try TestServer(options: ["MaxSessions 1"])
         let host = try server.host()
         try await withThrowingTaskGroup(of: Bool.self) { group in
@@ -209,7 +209,7 @@ import Testing
         }
     }
 
-    @Test func `a server that drops connections at random is asked again`() async throws {
+    @Test func `a server that drops connections at random is retried`() async throws {
         let server = try TestServer(options: ["MaxStartups 1:60:100"])
         let host = try server.host()
         try await withThrowingTaskGroup(of: Bool.self) { group in
@@ -224,7 +224,7 @@ import Testing
         }
     }
 
-    @Test func `a host that says nothing delays no other`() async throws {
+    @Test func `an unresponsive host delays no other`() async throws {
         let listener = try Listener(backlog: 64)
         let server = try TestServer()
         let host = try server.host()

@@ -60,7 +60,7 @@ import Testing
         #expect(try await self.client.run("true", on: host, timeout: .seconds(30)).succeeded)
     }
 
-    @Test func `three hosts on the way carry a megabyte there and back`() async throws {
+    @Test func `a megabyte makes the round trip through three jump hosts`() async throws {
         let servers = try (0..<3).map { _ in try TestServer() }
         let inner = try TestServer()
         let host = try self.host(inner, behind: servers.map { try $0.host() })
@@ -98,7 +98,7 @@ import Testing
         #expect(self.client.counters.sessionsOpened <= 12 + 2)
     }
 
-    @Test func `a changed key of the jump host stops everything, and the message says where`() async throws {
+    @Test func `a changed jump host key fails the connection and is named`() async throws {
         let outer = try TestServer()
         let inner = try TestServer()
         var jump = try outer.host()
@@ -112,7 +112,7 @@ import Testing
         #expect(try !inner.log().contains("publickey"))
     }
 
-    @Test func `the key of the host behind is pinned all the same`() async throws {
+    @Test func `the target's key is still checked behind a jump host`() async throws {
         let outer = try TestServer()
         let inner = try TestServer()
         var host = try self.host(inner, behind: [outer.host()])
@@ -123,7 +123,7 @@ import Testing
         #expect(self.client.counters.commandsSent == 0)
     }
 
-    @Test func `a jump host that forwards nothing says so`() async throws {
+    @Test func `a jump host that refuses forwarding is reported`() async throws {
         let outer = try TestServer(options: ["AllowTcpForwarding no"])
         let inner = try TestServer()
         let error = try await self.refusal(by: self.host(inner, behind: [outer.host()]))
@@ -161,7 +161,7 @@ import Testing
         #expect(result.succeeded)
     }
 
-    @Test func `no more than three hosts may be on the way, and a way has no ways of its own`() async throws {
+    @Test func `at most three jump hosts are allowed, and they cannot be nested`() async throws {
         let server = try TestServer()
         let jump = try server.host()
         let far = try self.host(server, behind: [jump, jump, jump, jump])

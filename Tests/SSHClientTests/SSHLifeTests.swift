@@ -13,7 +13,7 @@ import Testing
         return try SSHClient(configuration)
     }
 
-    @Test func `a frozen sshd is given up though its machine still acknowledges`() async throws {
+    @Test func `a frozen sshd is disconnected although TCP still acknowledges`() async throws {
         let server = try TestServer()
         let client = try self.client(deadPeerAfter: .seconds(3))
         let host = try server.host()
@@ -32,7 +32,7 @@ import Testing
         #expect(ContinuousClock.now - start < .seconds(30))
     }
 
-    @Test func `a command that prints nothing for long is no dead peer`() async throws {
+    @Test func `a long silent command is not mistaken for a dead peer`() async throws {
         let server = try TestServer()
         let client = try self.client(deadPeerAfter: .milliseconds(600))
         let result = try await client.run("sleep 2; echo done", on: server.host(), timeout: .seconds(30))

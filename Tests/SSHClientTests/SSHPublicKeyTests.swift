@@ -24,11 +24,11 @@ import Testing
         "ssh-ed25519-cert-v01@openssh.com AAAAC3NzaC1lZDI1NTE5AAAAIJ+X/2oSPsbLwHSm/PyOl/1P2dC9RQ0PAeoJ8mDNqEbS",
         "zk1 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ+X/2oSPsbLwHSm/PyOl/1P2dC9RQ0PAeoJ8mDNqEbS",
     ])
-    func `what is not a host key is refused`(line: String) {
+    func `an invalid host key is refused`(line: String) {
         #expect(throws: SSHPublicKey.FormatError.self) { try SSHPublicKey(line: line) }
     }
 
-    @Test func `left-over bits make it another text, so it is refused`() {
+    @Test func `non-canonical base64 is refused`() {
         #expect(throws: SSHPublicKey.FormatError.self) {
             try SSHPublicKey(line: "ssh-ed25519 \(Self.base64)AB==")
         }

@@ -22,7 +22,7 @@ import Testing
         return refusal
     }
 
-    @Test func `a changed host key is refused before we say who we are`() async throws {
+    @Test func `a changed host key is refused before authentication`() async throws {
         let server = try TestServer()
         try server.makeKey("other", type: "ed25519")
         var host = try server.host()
@@ -84,7 +84,7 @@ import Testing
             ["KexAlgorithms diffie-hellman-group14-sha1,diffie-hellman-group1-sha1"],
         ]
     )
-    func `a server that offers nothing of what we take is refused before we say who we are`(
+    func `a server without a common algorithm is refused before authentication`(
         options: [String]
     ) async throws {
         let server = try TestServer(options: options)
@@ -95,7 +95,7 @@ import Testing
         #expect(self.client.counters.commandsSent == 0)
     }
 
-    @Test func `we prove ourselves with no SHA-1 either`() async throws {
+    @Test func `client authentication does not use SHA-1 either`() async throws {
         let server = try TestServer(options: ["PubkeyAcceptedAlgorithms ssh-rsa"])
         try server.makeKey("old", type: "rsa")
         try server.authorize("old")
@@ -121,7 +121,7 @@ import Testing
         #expect(error.message.contains("chmod 600 \(path)"))
     }
 
-    @Test func `a key that is missing, a folder, or no key is refused`() async throws {
+    @Test func `a key file that is missing, a directory or invalid is refused`() async throws {
         let server = try TestServer()
         #expect(try await self.refusal(by: try server.host(key: "nothing")).code == .keyFileUnreadable)
         #expect(try await self.refusal(by: try server.host(key: ".")).code == .keyFileUnreadable)
@@ -148,14 +148,14 @@ import Testing
         "-oProxyCommand=x", "a b", "a;b", "$(id)", "`id`", "a'b", "a\nb", "", "a@b", "a/b", "[::1]", "::1%$(id)",
         "ü", String(repeating: "a", count: 254),
     ])
-    func `an address that is more than a name reaches nobody`(address: String) async throws {
+    func `an address with special characters is refused`(address: String) async throws {
         var host = try Self.anyHost(port: 22)
         host.address = address
         #expect(try await self.refusal(by: host).code == .invalidHost)
     }
 
     @Test(arguments: ["-l", "a b", "a;b", "$(id)", "a\u{1B}[2J", "", "a`b", String(repeating: "a", count: 254)])
-    func `a user that is more than a name reaches nobody`(user: String) async throws {
+    func `a user name with special characters is refused`(user: String) async throws {
         var host = try Self.anyHost(port: 22)
         host.user = user
         let error = try await self.refusal(by: host)
@@ -169,7 +169,7 @@ import Testing
         #expect(try await self.refusal(by: host, "echo \0").code == .invalidCommand)
     }
 
-    @Test func `a server that runs no commands says so, and nothing has started`() async throws {
+    @Test func `a server that refuses commands is reported, and nothing has started`() async throws {
         let server = try TestServer(options: ["MaxSessions 0"])
         let error = try await self.refusal(by: try server.host())
         #expect(error.code == .channelRefused)

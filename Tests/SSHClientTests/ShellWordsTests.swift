@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct ShellWordsTests {
     @Test(arguments: ["a", "systemctl", "/usr/bin/x-1.2", "user@host:22", "50%", "-n", "a,b+c"])
-    func `a word that no shell changes stays as it is`(word: String) {
+    func `a safe word is not quoted`(word: String) {
         #expect(ShellWords.quote(word) == word)
     }
 
@@ -14,7 +14,7 @@ import Testing
         ("", "''"), ("a b", "'a b'"), ("it's", "'it'\\''s'"), ("a=b", "'a=b'"), ("~", "'~'"), ("$x", "'$x'"),
         ("if", "'if'"), ("%1", "'%1'"), ("{a,b}", "'{a,b}'"), ("ü", "'ü'"), ("a\nb", "'a\nb'"), ("[", "'['"),
     ])
-    func `any other is quoted`(word: String, quoted: String) {
+    func `an unsafe word is quoted`(word: String, quoted: String) {
         #expect(ShellWords.quote(word) == quoted)
     }
 

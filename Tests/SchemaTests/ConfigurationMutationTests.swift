@@ -95,7 +95,7 @@ import Testing
         try #require(YAMLDocument.parse(SourceFile(path: "a.yaml", text: text), features: .configuration).root)
     }
 
-    @Test(arguments: texts.indices) func `what is mutated is right`(index: Int) throws {
+    @Test(arguments: texts.indices) func `the unmutated document is valid`(index: Int) throws {
         let text = Self.texts[index]
         #expect(try Schema("selfheal").problems(with: JSON(try Self.tree(text))) == [])
         let loaded = Self.load(text)
@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test(arguments: texts.indices)
-    func `a configuration with one thing wrong is refused by both or by neither`(index: Int) throws {
+    func `the schema and the loader agree on each mutated configuration`(index: Int) throws {
         let schema = try Schema("selfheal")
         let root = try Self.tree(Self.texts[index])
         var random = SeededGenerator(seed: UInt64(index) + 1)

@@ -117,7 +117,7 @@ import Testing
         return syntax.flatMap { RunbookCompiler.compile($0, path: "r.yaml", loader: loader).plan } != nil
     }
 
-    @Test func `what is mutated is right`() throws {
+    @Test func `the unmutated document is valid`() throws {
         let schema = try Schema("runbook")
         for text in Self.texts {
             let root = try #require(YAMLDocument.parse(SourceFile(path: "r.yaml", text: text)).root)
@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test(arguments: texts.indices)
-    func `a runbook with one thing wrong is refused by both or by neither`(index: Int) throws {
+    func `the schema and the parser agree on each mutated runbook`(index: Int) throws {
         let schema = try Schema("runbook")
         let root = try #require(YAMLDocument.parse(SourceFile(path: "r.yaml", text: Self.texts[index])).root)
         var random = SeededGenerator(seed: UInt64(index) + 1)

@@ -67,7 +67,7 @@ import Testing
         "{ runbook: a, steps: [{ id: a, pause: 1s }], settings: { s: { type: int } } }",
         "{ runbook: a, steps: [{ id: a, pause: 1s }], settings: { s: { type: secret, default: a } } }",
     ])
-    func `what the schema refuses of a runbook the parser refuses, too`(text: String) throws {
+    func `the parser refuses the runbooks that the schema refuses`(text: String) throws {
         let document = YAMLDocument.parse(SourceFile(path: "runbook.yaml", text: text))
         let root = try #require(document.root)
         #expect(!(try Schema("runbook").problems(with: JSON(root)).isEmpty))
@@ -79,7 +79,7 @@ import Testing
         "wait: { targets: t, tcp: { port: 1 }, until: result.open }", "choose: [{ when: 'true', next: b }]",
         "run: { targets: t, command: [ls] }", "run: { local: true, script: ls }",
     ])
-    func `the schema misses what the checker misses in a step`(verb: String) throws {
+    func `the schema and the checker require the same keys in a step`(verb: String) throws {
         let text = """
             runbook: a
             targets: { t: { role: r } }
@@ -112,7 +112,7 @@ import Testing
         "{ cluster: { nodes: [{ host: a }] }, notifications: { smtp: { host: a, from: a@b, tls: maybe, to: [a@b] } } }",
         "{ cluster: { nodes: [{ host: a }] }, notifications: { smtp: { host: a, from: a@b } } }",
     ])
-    func `what the schema refuses of a configuration the loader refuses, too`(text: String) throws {
+    func `the loader refuses the configurations that the schema refuses`(text: String) throws {
         let document = YAMLDocument.parse(SourceFile(path: "selfheal.yaml", text: text), features: .configuration)
         let root = try #require(document.root)
         #expect(!(try Schema("selfheal").problems(with: JSON(root)).isEmpty))

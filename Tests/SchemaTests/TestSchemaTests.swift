@@ -10,7 +10,7 @@ import Testing
 
 /// Tests the scenario and test schemas, which share one reader.
 @Suite struct TestSchemaTests {
-    @Test func `every file of tests that is shipped is valid by its schema`() throws {
+    @Test func `every shipped test file is valid by its schema`() throws {
         let schema = try Schema("test")
         var count = 0
         for folder in ["runbooks", "examples"] {
@@ -39,7 +39,7 @@ import Testing
         "{ tests: a, cases: [{ case: a }], cannot_be_walked: [{ step: a, on: b }] }",
         "{ tests: a, given: { case: b }, cases: [{ case: a }] }",
     ])
-    func `what the schema refuses the reader refuses, too`(text: String) throws {
+    func `the reader refuses the test files that the schema refuses`(text: String) throws {
         let root = try #require(YAMLDocument.parse(SourceFile(path: "x.test.yaml", text: text)).root)
         #expect(!(try Schema("test").problems(with: JSON(root)).isEmpty))
         #expect(TestFileReader.read(root).diagnostics.hasErrors)

@@ -17,7 +17,7 @@ import Testing
         )
     }
 
-    @Test func `a node's own access wins over the one for all`() throws {
+    @Test func `a node's own SSH access overrides the default`() throws {
         let loaded = Self.node(
             "{ address: 10.0.0.1, user: root, host_keys: ['\(hostKey)'], identity_file: keys/zk }",
             rest: "ssh: { user: selfheal, port: 2222, identity_file: ~/.ssh/id_ed25519 }\n",
@@ -57,20 +57,20 @@ import Testing
         #expect(node.becoming(node.allMonitors.first?.probe.become).ssh?.become == nil)
     }
 
-    @Test func `the home folder is where the environment says`() {
+    @Test func `the home directory comes from the environment`() {
         let rest = "ssh: { user: selfheal, identity_file: ~/.ssh/id_ed25519 }\n"
         let loaded = Self.node("{ host_key: '\(hostKey)' }", rest: rest, environment: ["HOME": "/home/ada"])
         #expect(loaded.configuration?.inventory["zk1"]?.ssh?.identityFile == "/home/ada/.ssh/id_ed25519")
         #expect(loaded.configuration?.inventory["zk1"]?.ssh?.port == 22)
     }
 
-    @Test func `who logs in, and with what, has to be said`() {
+    @Test func `SSH access needs a user and a key`() {
         let loaded = Self.node("❶{ host_key: '\(hostKey)' }❶")
         #expect(loaded.diagnostics.map(\.code.number) == [103, 103])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"], loaded.source["❶"]])
     }
 
-    @Test func `a node without a key can be looked at and not touched`() {
+    @Test func `a node without a host key can be probed but not changed`() {
         let rest = "ssh: { user: u, identity_file: /k }\n"
         let bare = Loaded("cluster: { zookeeper_nodes: [{ host: ❶zk1❶ }] }\n" + rest)
         #expect(bare.diagnostics == [.noHostKey("zk1", at: bare.source["❶"])])
@@ -91,19 +91,19 @@ import Testing
         (hostKey.replacing("ssh-ed25519", with: "ssh-rsa"), "is labelled ssh-rsa, but its content has another type"),
         ("", "is empty"),
     ])
-    func `a host key that is none is refused, and why`(text: String, problem: String) {
+    func `an invalid host key is refused with the reason`(text: String, problem: String) {
         let loaded = Self.node("{ user: u, identity_file: /k, host_key: ❶'\(text)'❶ }")
         #expect(loaded.diagnostics == [.badHostKey(problem, at: loaded.source["❶"])])
         #expect(loaded.configuration == nil)
     }
 
-    @Test func `a comment behind a host key does no harm`() {
+    @Test func `a comment after a host key is ignored`() {
         #expect(Self.node("{ user: u, identity_file: /k, host_key: '\(hostKey) root@zk1' }").diagnostics == [])
     }
 }
 
 @Suite struct ServiceTests {
-    @Test func `a service is commands, or a word for them`() throws {
+    @Test func `a service is a set of commands or a shorthand`() throws {
         let loaded = Loaded.withCluster(
             """
             services:
@@ -131,7 +131,7 @@ import Testing
         #expect(inventory.command(of: "zookeeper", .start, on: try #require(inventory["a"])) == ["/own"])
     }
 
-    @Test func `commands that cannot be are refused where they stand`() {
+    @Test func `invalid commands are refused at their position`() {
         let loaded = Loaded.withCluster(
             """
             services:

@@ -250,7 +250,7 @@ private struct Example {
         }
     }
 
-    @Test func `what is used has the meaning that was meant`() throws {
+    @Test func `supported legacy keys keep their meaning`() throws {
         let byName = Dictionary(uniqueKeysWithValues: Self.examples.map { ($0.name, Self.load($0)) })
         let local = try #require(byName["local development"]?.configuration)
         #expect(local.inventory["b"]?.ports == ["broker": 9_093, "jmx": 9_998])
@@ -292,7 +292,7 @@ private struct Example {
         return try #require(self.load(example).configuration)
     }
 
-    @Test func `what is said of recovery reaches the shipped runbooks`() throws {
+    @Test func `legacy recovery settings reach the shipped runbooks`() throws {
         let defaults = try Self.used("cascade recovery").defaults + Self.used("several data centres").defaults
         #expect(
             defaults.map { "\($0.runbook.value).\($0.name.value)=\($0.value.value)" } == [
@@ -309,7 +309,7 @@ private struct Example {
         }
     }
 
-    @Test func `load, log, metrics and encryption are what was said`() throws {
+    @Test func `legacy load, log, metrics and encryption settings are applied`() throws {
         let watch = try Self.used("high throughput").watch
         #expect(watch.load?.loads.map(\.above) == [70, 85, 90])
         #expect(watch.load?.unless?.query.contains("underminisr") == true)
@@ -331,19 +331,19 @@ private struct Example {
         (584, "recovery: { actions: [❶restart_service❶] }"), (584, "security: { ❶sasl❶: { enabled: true } }"),
         (584, "recovery: { ❶load_sensitive_recovery❶: { load_threshold: 80 } }"),
     ])
-    func `what would not hold is refused where it stands`(code: Int, text: String) {
+    func `a setting that cannot be honoured is refused at its position`(code: Int, text: String) {
         let loaded = Loaded(Self.cluster + text)
         #expect(loaded.diagnostics.map { Int($0.code.number) } == [code])
         #expect(loaded.diagnostics.first?.span == loaded.source["❶"])
     }
 
-    @Test func `what is shown as effective is what came of these words`() throws {
+    @Test func `the effective configuration shows values derived from legacy keys`() throws {
         let loaded = Loaded(Self.cluster + "watch: { cooldown: 1s }\nrecovery: { initial_delay_seconds: 900 }").result
         let shown = try #require(EffectiveConfiguration(loaded, withDefaults: true)).yaml
         #expect(shown.contains(/cooldown: "?15m"? +# from recovery.initial_delay_seconds/), "\(shown)")
     }
 
-    @Test func `a refusal says where the meaning is to be had instead`() throws {
+    @Test func `a refused legacy key names its replacement`() throws {
         for name in ["plugins", "high availability", "disaster recovery", "network security"] {
             let example = try #require(Self.examples.first { $0.name == name })
             for diagnostic in Self.load(example).diagnostics {

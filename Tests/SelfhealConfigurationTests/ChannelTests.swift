@@ -117,19 +117,19 @@ import Testing
     }
 
     @Test(arguments: ["mail.example.com", "http://mail.example.com", "smtp://", "smtp://a:0", "smtp://a:x", "smtp:/a"])
-    func `what is no mail server is refused`(server: String) {
+    func `an invalid mail server is refused`(server: String) {
         let loaded = Self.mail("server: ❶\"\(server)\"❶")
         #expect(loaded.diagnostics == [.badMailServer(server, at: loaded.source["❶"])])
     }
 
     @Test(arguments: ["ops", "@example.com", "ops@", "a@b@c", "a@example.com\\r\\nBcc: x"])
-    func `what is no mail address is refused`(address: String) {
+    func `an invalid mail address is refused`(address: String) {
         let loaded = Self.channel("kind: smtp, host: h, from: a@example.com, to: [❶\"\(address)\"❶]")
         #expect(loaded.diagnostics.map(\.code.number) == [518])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"]])
     }
 
-    @Test func `a mail channel says what it lacks`() {
+    @Test func `a mail channel reports its missing keys`() {
         let loaded = Self.channel("kind: smtp")
         #expect(
             loaded.diagnostics.map(\.message) == [
@@ -144,7 +144,9 @@ import Testing
         #expect(nobody.diagnostics == [.noRecipients(at: nobody.source["❶"])])
     }
 
-    @Test(arguments: ["never", "opportunistic"]) func `no password travels in the open`(tls: String) {
+    @Test(arguments: ["never", "opportunistic"]) func `a password over an unencrypted connection is refused`(
+        tls: String
+    ) {
         let secrets = "user: u, password: \"${P}\""
         let loaded = Self.mail("host: mail.example.com, tls: ❶\(tls)❶, \(secrets)")
         #expect(loaded.diagnostics == [.passwordInTheOpen(at: loaded.source["❶"])])
@@ -152,7 +154,7 @@ import Testing
         #expect(Self.mail("server: smtps://mail.example.com, tls: \(tls), \(secrets)").diagnostics == [])
     }
 
-    @Test func `an unknown kind is one mistake`() {
+    @Test func `an unknown kind is one error`() {
         let loaded = Self.channel("kind: ❶pagerduty❶, routing_key: x")
         let kinds = ["smtp", "webhook", "slack", "file", "console"]
         #expect(
@@ -162,7 +164,7 @@ import Testing
     }
 
     @Test(arguments: ["hooks.example.com", "ftp://hooks.example.com", "https://", "https://a b"])
-    func `what is no web address is refused`(url: String) {
+    func `an invalid URL is refused`(url: String) {
         let loaded = Self.channel("kind: webhook, url: ❶\"\(url)\"❶")
         #expect(loaded.diagnostics == [.badWebAddress(in: "channel 'oncall'", at: loaded.source["❶"])])
     }

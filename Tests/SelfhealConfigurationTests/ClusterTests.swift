@@ -12,7 +12,7 @@ import Testing
 let hostKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
 
 @Suite struct ClusterTests {
-    @Test func `the practice cluster's configuration loads without a word`() throws {
+    @Test func `the lab's configuration loads without diagnostics`() throws {
         let loaded = Loaded(
             """
             # Written by 'selfheal lab up'.

@@ -80,7 +80,7 @@ import Testing
         #expect(found == [[564], []])
     }
 
-    @Test func `the example of the page about layers is what it says`() throws {
+    @Test func `the example on the page about layers behaves as described`() throws {
         let text = try #require(Self.blocks("yaml", of: try Repository.text("docs/configuration.md")).first)
         let brokers = (1...3).map { "{ name: kafka\($0), host: kafka\($0) }" }.joined(separator: ", ")
         let files = [

@@ -118,7 +118,7 @@ import Testing
         )
     }
 
-    @Test func `what nobody wrote is there as a default, and under its other name it is written`() throws {
+    @Test func `unset keys are shown as defaults, unless they are set under an alias`() throws {
         let text = "cluster: { zookeeper_nodes: [{ host: a }], kafka_brokers: [{ host: b, port: 9093 }] }\n"
         let loaded = Loaded(text + "monitoring: { interval_seconds: 20, health_check_retries: 2 }")
         let shown = try #require(EffectiveConfiguration(loaded.result, withDefaults: true))
@@ -145,7 +145,7 @@ import Testing
 
     // The printed configuration is equivalent to the original. The test loads it again, including all non-default
     // values.
-    @Test func `what is printed can be read again`() throws {
+    @Test func `the printed configuration can be loaded again`() throws {
         let text = try Repository.text("examples/selfheal.yaml")
         let first = Loaded(
             text,
@@ -164,7 +164,7 @@ import Testing
     }
 
     @Test(arguments: ["a\\nb", "a\\u202Eb", "# c", "- d", "yes", "010", "null", "a: b", "", " x "])
-    func `a text is quoted where it could be taken for something else`(text: String) throws {
+    func `an ambiguous string is quoted`(text: String) throws {
         let quoted = "\"\(text)\""
         let loaded = Loaded.withCluster("services: { s: { start: [\(quoted)] } }")
         let shown = try #require(EffectiveConfiguration(loaded.result, withDefaults: false))
@@ -173,7 +173,7 @@ import Testing
         #expect(!shown.yaml.unicodeScalars.contains("\u{202E}"))
     }
 
-    @Test func `a configuration that is wrong is shown all the same, without defaults`() throws {
+    @Test func `an invalid configuration is still shown, without defaults`() throws {
         let loaded = Loaded.withCluster("monitoring: { interval: 5s, timeout: 6s }")
         let shown = try #require(EffectiveConfiguration(loaded.result, withDefaults: true))
         #expect(shown.root["monitoring"]?["timeout"] != nil)
@@ -182,7 +182,7 @@ import Testing
     }
 
     @Test(arguments: ["\"hunter2", "*hunter2", "hunter2${x", "hunter2\n  passphrase: hunter2"])
-    func `a mistake around a secret does not show it`(written: String) {
+    func `an error near a secret does not reveal it`(written: String) {
         let result = Loaded("ssh:\n  passphrase: \(written)\n").result
         #expect(result.diagnostics.hasErrors)
         #expect(!DiagnosticRenderer(files: result.files).render(result.diagnostics).contains("hunter2"))
@@ -192,7 +192,7 @@ import Testing
         "ssh.passphrase=hunter2", "ssh.passphrase=*hunter2", "ssh.passphrase=\"hunter2", "ssh={ passphrase: hunter2 }",
         "monitoring.interval=${file:key}", "monitoring.down_after=${file:key}", "ssh.port=x${file:key}",
     ])
-    func `nor does one on the command line, or in what a file says`(setting: String) {
+    func `errors on the command line or in a secret file reveal no secret`(setting: String) {
         let result = Loaded(
             "store: { path: s }\n",
             files: ["/etc/selfheal/key": "hunter2\n", "./key": "hunter2\n", "key": "hunter2\n"],

@@ -18,11 +18,11 @@ import Testing
         ("\"${A}\"", "/a"), ("\"${A}/${B}\"", "/a/b"), ("\"/x$${A}\"", "/x${A}"), ("\"/x$A$\"", "/x$A$"),
         ("\"/$$${A}\"", "/$${A}"), ("'${A}'", "/a"),
     ])
-    func `variables are replaced wherever they stand in a value`(text: String, folder: String) {
+    func `variables are expanded anywhere in a value`(text: String, folder: String) {
         #expect(Self.folder(text, environment: ["A": "/a", "B": "b"]) == folder)
     }
 
-    @Test func `what a variable holds is never read again`() {
+    @Test func `a variable's value is not expanded or parsed again`() {
         #expect(Self.folder("\"${A}\"", environment: ["A": "/${B}: [x, *y]", "B": "b"]) == "/${B}: [x, *y]")
     }
 
@@ -56,19 +56,19 @@ import Testing
         #expect(loaded.configuration == nil)
     }
 
-    @Test func `an empty variable is no text`() {
+    @Test func `an empty variable is not a valid string`() {
         let loaded = Loaded.withCluster("store: { folder: ❶\"${A}\"❶ }\n", environment: ["A": ""])
         #expect(loaded.diagnostics.map(\.code.number) == [101])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"]])
     }
 
     @Test(arguments: ["${A:-x}", "${}", "${1A}", "${A B}", "${A", "${Ä}"])
-    func `what names no variable is refused`(reference: String) {
+    func `an invalid variable reference is refused`(reference: String) {
         let loaded = Loaded.withCluster("store: { folder: \"/x❶\(reference)❶\" }\n", environment: ["A": "/a"])
         #expect(loaded.diagnostics == [.badReference(isExpression: false, at: loaded.source["❶"])])
     }
 
-    @Test func `an expression is pointed out as one`() {
+    @Test func `an expression in place of a variable is reported as such`() {
         let loaded = Loaded.withCluster("store: { folder: \"❶${{ run.id }❶}\" }\n")
         #expect(loaded.diagnostics == [.badReference(isExpression: true, at: loaded.source["❶"])])
     }

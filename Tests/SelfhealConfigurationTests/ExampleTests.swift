@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 @Suite struct ExampleTests {
-    @Test func `the example loads without a word`() throws {
+    @Test func `the example loads without diagnostics`() throws {
         let loaded = Loaded(
             try Repository.text("examples/selfheal.yaml"),
             environment: [

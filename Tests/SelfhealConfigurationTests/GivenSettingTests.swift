@@ -9,7 +9,7 @@ import Testing
 
 /// Tests the site-specific settings that runbooks read.
 @Suite struct GivenSettingTests {
-    @Test func `settings keep their order, their text and their place`() {
+    @Test func `settings keep their order, text and position`() {
         let loaded = Loaded.withCluster(
             "settings: { settle_time: ❶2m❶, most: 3, folder: '${HOME}/x' }",
             environment: ["HOME": "/h"]
@@ -21,7 +21,7 @@ import Testing
         #expect(settings.first?.value.span == loaded.source["❶"])
     }
 
-    @Test func `a layer above says it otherwise`() {
+    @Test func `a higher layer overrides a setting`() {
         let loaded = Loaded(
             "cluster: { nodes: [{ host: a }] }\nsettings: { most: 3 }",
             settings: ["settings.most=5"]
@@ -29,13 +29,13 @@ import Testing
         #expect(loaded.configuration?.settings.map(\.value.value) == ["5"])
     }
 
-    @Test func `a name that expressions cannot say and a value that is no text are refused`() {
+    @Test func `an invalid setting name and a non-scalar value are refused`() {
         let loaded = Loaded.withCluster("settings: { ❶Settle-Time❶: 2m, most: ❷[1]❷ }")
         #expect(loaded.diagnostics.map(\.code.number) == [108, 101])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"], loaded.source["❷"]])
     }
 
-    @Test func `other clusters have an id, a name and a place`() {
+    @Test func `other clusters have an id, a name and a location`() {
         let loaded = Loaded.withCluster(
             "clusters: { us-west-2: { cluster_id: abc, datacenter: us-west-2 }, mirror: { name: kafka-mirror, id: def } }"
         )
@@ -48,11 +48,11 @@ import Testing
         )
     }
 
-    @Test func `without any, there is nothing in the inventory`() {
+    @Test func `the inventory omits clusters if none are configured`() {
         #expect(Loaded.withCluster("").configuration?.inventory.clusters == nil)
     }
 
-    @Test func `a strange key of a cluster is told with the one that was meant`() {
+    @Test func `a misspelled key of a cluster gets a suggestion`() {
         let loaded = Loaded.withCluster("clusters: { mirror: { ❶datacentre❶: west } }")
         #expect(loaded.diagnostics.map(\.code.number) == [102])
         #expect(loaded.diagnostics.first?.span == loaded.source["❶"])

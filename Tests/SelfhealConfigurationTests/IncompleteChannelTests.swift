@@ -32,13 +32,13 @@ import Testing
         #expect(loaded.incomplete.map(\.missing) == [["PAGER_URL", "PAGER_TOKEN"]])
     }
 
-    @Test func `with the variables it is there`() throws {
+    @Test func `a channel is loaded when its variables are set`() throws {
         let loaded = self.load(Self.channels, ["PAGER_URL": "https://pager.example.com", "PAGER_TOKEN": "t"])
         #expect(loaded.incomplete.isEmpty)
         #expect(try #require(loaded.configuration).channels.map(\.name) == ["pager", "log"])
     }
 
-    @Test func `a mail server that stands alone is one, too`() throws {
+    @Test func `a standalone mail server can be incomplete too`() throws {
         let loaded = self.load(
             "notifications: { smtp: { server: \"smtp://mail\", from: a@example.com, to: [\"${WHO}\"], tls: never } }\n"
         )
@@ -46,14 +46,14 @@ import Testing
         #expect(try #require(loaded.configuration).channels.isEmpty)
     }
 
-    @Test func `a variable that is missing anywhere else is still a mistake`() {
+    @Test func `a missing variable anywhere else is still an error`() {
         let loaded = self.load(Self.channels + "store: { folder: \"${STORE}\" }\n")
         #expect(loaded.configuration == nil)
         #expect(loaded.diagnostics.map(\.code.number) == [501])
         #expect(loaded.diagnostics.first?.message.contains("STORE") == true)
     }
 
-    @Test func `what is wrong with another channel is still a mistake`() {
+    @Test func `an error in another channel is still reported`() {
         let loaded = self.load(
             "notifications: { channels: { a: { kind: slack, url: \"${A}\" }, b: { kind: pigeon } } }\n"
         )

@@ -18,7 +18,7 @@ import Testing
 
     // MARK: Include
 
-    @Test func `what is included lies below, in its order`() throws {
+    @Test func `included files are lower layers, in order`() throws {
         let loaded = Loaded(
             """
             include: [watch.yaml, more.yaml]
@@ -43,7 +43,7 @@ import Testing
         )
     }
 
-    @Test func `a relative path is taken from the folder of the file that has it`() throws {
+    @Test func `a relative path is resolved against the directory of its file`() throws {
         let loaded = Loaded(
             "include: parts/all.yaml\nstore: { folder: state }",
             files: [
@@ -60,7 +60,7 @@ import Testing
         )
     }
 
-    @Test func `a mistake points into the file where it was written`() {
+    @Test func `an error points into the file that contains it`() {
         let loaded = Loaded(
             "include: [a.yaml, b.yaml]\n" + Self.cluster,
             files: [
@@ -72,7 +72,7 @@ import Testing
         #expect(loaded.diagnostics.first?.notes.first?.span?.description == "/etc/selfheal/b.yaml:2:13")
     }
 
-    @Test func `broken YAML in an included file is told like any other`() {
+    @Test func `invalid YAML in an included file is reported`() {
         let loaded = Loaded("include: a.yaml\n" + Self.cluster, files: ["/etc/selfheal/a.yaml": "people: [ada"])
         #expect(loaded.configuration == nil)
         #expect(loaded.diagnostics.allSatisfy { $0.span.path == "/etc/selfheal/a.yaml" })
@@ -89,7 +89,7 @@ import Testing
         #expect(loaded.found == ["RB0561 /etc/selfheal/parts/a.yaml:1"])
     }
 
-    @Test func `files that go on for ever are refused at a limit`() {
+    @Test func `includes beyond the limits are refused`() {
         let deep = Dictionary(
             uniqueKeysWithValues: (0..<20).map { ("/etc/selfheal/\($0).yaml", "include: \($0 + 1).yaml") }
         )
@@ -101,7 +101,7 @@ import Testing
         #expect(loaded.result.files.count == 64)
     }
 
-    @Test func `files that are not there are waited for all the same`() {
+    @Test func `missing files are still watched`() {
         let loaded = Loaded("environment: blue\ninclude: gone.yaml\n" + Self.cluster)
         #expect(loaded.found == ["RB0560 selfheal.yaml:2"])
         #expect(
@@ -135,7 +135,7 @@ import Testing
         """
     ]
 
-    @Test func `without an environment nothing lies upon the file`() throws {
+    @Test func `no overlay applies without an environment`() throws {
         let loaded = Loaded(Self.base, files: Self.production)
         #expect(loaded.diagnostics == [])
         #expect(loaded.configuration?.watch.every == .seconds(30))
@@ -157,7 +157,7 @@ import Testing
         #expect(loaded.result.environment == "production")
     }
 
-    @Test func `an environment in the file itself can change nodes by name and take them away`() throws {
+    @Test func `an inline environment can change and remove nodes by name`() throws {
         let loaded = Loaded(Self.base, files: Self.production, overlay: "staging")
         #expect(loaded.diagnostics == [])
         #expect(Self.names(loaded) == ["k1"])
@@ -167,7 +167,7 @@ import Testing
         #expect(loaded.configuration?.watch.every == .seconds(20))
     }
 
-    @Test func `the file may name its environment, and the command line knows better`() throws {
+    @Test func `the command line overrides the environment that the file names`() throws {
         let named = Loaded("environment: staging\n" + Self.base, files: Self.production)
         #expect(Self.names(named) == ["k1"])
         let other = Loaded("environment: staging\n" + Self.base, files: Self.production, overlay: "production")
@@ -176,8 +176,7 @@ import Testing
         #expect(Loaded("environment: ❶../mine❶\n" + Self.base).found == ["RB0508 selfheal.yaml:1"])
     }
 
-    @Test func `the overlays of included files lie below those of the file, and the file of the environment above all`()
-    {
+    @Test func `overlays apply in order: included files, main file, environment file`() {
         let files = [
             "/etc/selfheal/a.yaml": "production: { monitoring: { up_after: 3, down_after: 3, timeout: 1s } }",
             "/etc/selfheal/selfheal.production.yaml":
@@ -195,7 +194,7 @@ import Testing
         #expect(loaded.configuration?.watch.cooldown == .minutes(1))
     }
 
-    @Test func `null takes a key away, and one that is not there, too`() {
+    @Test func `null removes a key, even one that is absent`() {
         let text = Self.cluster + "http: { listen: '127.0.0.1:9480' }\nenvironments: { quiet: { http: null } }"
         #expect(Loaded(text, overlay: "quiet").configuration?.http == nil)
         #expect(Loaded(text).configuration?.http != nil)
@@ -203,12 +202,12 @@ import Testing
         #expect(nothing.found == [])
     }
 
-    @Test func `an environment that makes no difference is a slip of the one who asks for it`() {
+    @Test func `an environment without overrides is an error`() {
         #expect(Loaded(Self.base, overlay: "producton").found == ["RB0563 selfheal.yaml"])
         #expect(Loaded(Self.base, overlay: "../x").found == ["RB0508 --environment:1"])
     }
 
-    @Test func `a node that is not below cannot be changed`() {
+    @Test func `an overlay cannot change a node that no lower layer defines`() {
         let text = "environments: { a: { cluster: { kafka_brokers: { k9: { port: 1 } } } } }\n"
         let loaded = Loaded(
             "cluster: { kafka_brokers: [{ name: k1, host: k1 }] }\n" + text,
@@ -217,7 +216,7 @@ import Testing
         #expect(loaded.found == ["RB0565 selfheal.yaml:2"])
     }
 
-    @Test func `what belongs together is said at the top of a file alone`() {
+    @Test func `layering keys are allowed only at the top level of a file`() {
         let loaded = Loaded(
             Self.cluster + "environments:\n  a:\n    include: [b.yaml]\nbase_config:\n  environment: production",
             settings: ["include=c.yaml"]
@@ -227,7 +226,7 @@ import Testing
 
     // MARK: Production rules
 
-    @Test func `production has three brokers, wherever it is said`() {
+    @Test func `production needs three brokers, whichever layer sets it`() {
         let brokers = "cluster: { kafka_brokers: [{ host: a }, { host: b }] }\n"
         let loaded = Loaded("environment: production\n" + brokers)
         #expect(loaded.found == ["RB0566 selfheal.yaml:2"])
@@ -240,7 +239,7 @@ import Testing
 
     private static let nodes = "cluster: { nodes: [{ name: a, host: a.example.com }] }\n"
 
-    @Test func `what is different may take away what is not there`() {
+    @Test func `an overlay may remove a key that is absent`() {
         let text = Self.nodes + "environments: { staging: { http: null, watch: { touch: null, cooldown: 1m } } }"
         let loaded = Loaded(text, overlay: "staging")
         #expect(loaded.diagnostics == [])
@@ -249,7 +248,7 @@ import Testing
         #expect(Loaded(Self.nodes + "http: null").configuration == nil)
     }
 
-    @Test func `an environment that is one slip away from a known one is a mistake`() {
+    @Test func `a misspelled environment is an error with a suggestion`() {
         let overlay = "environments: { west: { watch: { cooldown: 1m } } }\n"
         for (name, meant) in [("prodution", "production"), ("wets", "west")] {
             let loaded = Loaded(Self.nodes + overlay + "environment: \(name)")
@@ -260,7 +259,7 @@ import Testing
     }
 
     // No diagnostic shows a secret, whatever it is about.
-    @Test func `lines of a file are shown with their secrets covered`() throws {
+    @Test func `source lines are shown with their secrets masked`() throws {
         let text =
             Self.nodes + """
                 notifications: { channels: { chat: { kind: slack, url: "https://chat.example.com/sesame" } } }

@@ -28,7 +28,7 @@ import Testing
         return Dictionary(uniqueKeysWithValues: inventory.nodes.map { ($0.name.text, $0.allMonitors) })
     }
 
-    @Test func `a node's own monitors come first, then those for all, then the usual one`() throws {
+    @Test func `a node's own monitors override the shared ones, which override the default`() throws {
         let general = try Self.monitors(
             """
             monitoring:
@@ -61,7 +61,7 @@ import Testing
         #expect(usual["kafka2"]?.map(\.name) == ["http"])
     }
 
-    @Test func `monitors for one role leave the other nodes as they are, and none at all is none`() throws {
+    @Test func `monitors for one role do not affect other nodes, and an empty list disables them`() throws {
         let some = try Self.monitors("monitoring: { monitors: [{ ssh: { command: [df] }, roles: [zookeeper] }] }")
         #expect(some["zk1"]?.map(\.name) == ["ssh"])
         #expect(some["kafka1"] == [NodeMonitor(probe: .tcp(port: "broker"))])
@@ -71,13 +71,13 @@ import Testing
         #expect(loaded.configuration?.inventory.nodes.first?.monitor == nil)
     }
 
-    @Test func `the words are those of the documents one began with`() throws {
+    @Test func `legacy monitor names are accepted`() throws {
         let words = try Self.monitors("monitoring: { methods: [socket, tls, kafka, zookeeper] }")
         #expect(words["kafka1"]?.map(\.name) == ["socket", "tls", "kafka"])
         #expect(words["zk1"]?.map(\.name) == ["socket", "zookeeper"])
     }
 
-    @Test func `pods are asked about where the configuration says, by the names that Kubernetes gives them`() throws {
+    @Test func `Kubernetes monitors use the configured API and the pods' names`() throws {
         let text = """
             cluster:
               kafka_brokers:
@@ -116,7 +116,7 @@ import Testing
         ("monitoring: { vantage: [❶nobody❶] }", 579), ("monitoring: { vantage: [❶a❶] }", 579),
         ("monitoring: { longest_timeout: ❶2s❶ }", 533), ("monitoring: { longest_timeout: ❶10s❶ }", 534),
     ])
-    func `a place to ask that is none is refused`(text: String, code: UInt16) throws {
+    func `an invalid Kubernetes API is refused`(text: String, code: UInt16) throws {
         let loaded = Loaded("cluster: { kafka_brokers: [{ host: a }] }\n\(text)\n")
         #expect(loaded.diagnostics.map(\.code.number) == [code], "\(loaded.found)")
         #expect(loaded.diagnostics.first?.span == loaded.source["❶"])
@@ -127,7 +127,7 @@ import Testing
         #expect(open.diagnostics == [])
     }
 
-    @Test func `slow nodes may be waited for, and high throughput has its own interval while it is on`() throws {
+    @Test func `the adaptive timeout and the high-throughput interval are configurable`() throws {
         func watch(_ monitoring: String) throws -> MonitorSettings {
             let loaded = Loaded.withCluster("monitoring: { \(monitoring) }")
             #expect(loaded.diagnostics == [])
@@ -154,7 +154,7 @@ import Testing
         ("[{ ❶http❶: {} }]", 232), ("[❶{ healthy: 'true' }❶]", 117),
         ("[{ tcp: { port: 1 }, ❶kafka❶: {} }]", 121), ("[{ tcp: { port: 1 }, interval: ❶10❶ }]", 533),
     ])
-    func `what is wrong is said as it is in a runbook`(text: String, code: UInt16) throws {
+    func `monitor errors are reported as in a runbook`(text: String, code: UInt16) throws {
         let loaded = Loaded("cluster: { kafka_brokers: [{ host: a }] }\nmonitoring: { monitors: \(text) }\n")
         let diagnostic = try #require(loaded.diagnostics.first)
         #expect(loaded.diagnostics.count == 1, "\(loaded.found)")
@@ -169,7 +169,7 @@ import Testing
         ("ssh: { user: us, ❶agent❶: true }", UInt16(525)),
         ("ssh: { user: us, identity_file: key }\nmonitoring: { vantage: [❶a❶, b, c, d, e, f] }", 580),
     ])
-    func `who asks others over SSH names one key, and few of them`(text: String, code: UInt16) {
+    func `invalid SSH vantage settings are refused at their position`(text: String, code: UInt16) {
         let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f"
         let nodes = "abcdef".map { "{ name: \($0), host: \($0), ssh: { host_key: \(key) } }" }
         let loaded = Loaded("cluster: { nodes: [\(nodes.joined(separator: ", "))] }\n\(text)\n")

@@ -62,7 +62,7 @@ import Testing
         #expect(loaded.diagnostics == [.duplicateAddress("h:9092", at: source["❷"], first: source["❶"])])
     }
 
-    @Test func `an id is one node's within a role, and may return in another`() {
+    @Test func `an id is unique within a role, and may be reused in another`() {
         let loaded = Loaded(
             """
             cluster:
@@ -81,7 +81,7 @@ import Testing
         #expect(loaded.diagnostics == [.outOfRange("port", port, 1...65_535, at: loaded.source["❶"])])
     }
 
-    @Test(arguments: [1, 65_535]) func `the outermost ports are ports`(port: Int) {
+    @Test(arguments: [1, 65_535]) func `the lowest and highest ports are accepted`(port: Int) {
         #expect(Loaded.withNodes("{ host: a, port: \(port) }").diagnostics == [])
     }
 
@@ -93,11 +93,11 @@ import Testing
         #expect(loaded.configuration?.inventory["o"]?.isVoter == false)
     }
 
-    @Test func `a broker is no voter of an ensemble`() {
+    @Test func `brokers do not count as ensemble voters`() {
         #expect(Loaded.withNodes("{ host: a }", "{ host: b }", list: "kafka_brokers").diagnostics == [])
     }
 
-    @Test func `names, hosts and folders that cannot be are refused where they stand`() {
+    @Test func `invalid names, hosts and directories are refused at their position`() {
         let loaded = Loaded.withNodes(
             "{ name: ❶a b❶, host: a, data_dir: ❷data❷ }",
             "{ host: ❸-oProxyCommand=x❸ }",
@@ -111,17 +111,17 @@ import Testing
     }
 
     @Test(arguments: ["::1", "fe80::1%eth0", "10.0.4.7", "kafka-0.kafka-headless.kafka.svc.cluster.local"])
-    func `names and addresses of both kinds are hosts`(host: String) {
+    func `host names, IPv4 and IPv6 addresses are valid hosts`(host: String) {
         #expect(Loaded.withNodes("{ name: a, host: \"\(host)\" }").diagnostics == [])
     }
 
-    @Test func `a misspelt key is an error that knows the right one`() {
+    @Test func `a misspelled key is an error with a suggestion`() {
         let loaded = Loaded.withNodes("{ host: a, ❶datacentre❶: x }", "{ ❷hots❷: b }", "{ host: c }")
         #expect(loaded.diagnostics.map(\.help) == ["did you mean 'datacenter'?", "did you mean 'host'?"])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"], loaded.source["❷"]])
     }
 
-    @Test func `two words for one thing are one too many`() {
+    @Test func `a key and its alias cannot both be set`() {
         let loaded = Loaded.withNodes("{ ❶name❶: a, ❷node_id❷: b, host: c }")
         let source = loaded.source
         #expect(loaded.diagnostics == [.sameMeaning("node_id", "name", at: source["❷"], first: source["❶"])])
@@ -140,13 +140,13 @@ import Testing
         #expect(Loaded("cluster: {").configuration == nil)
     }
 
-    @Test func `what YAML itself has to say is not lost`() {
+    @Test func `YAML diagnostics are included`() {
         let loaded = Loaded.withCluster("store: { folder: a }\nstore: { folder: b }\n")
         #expect(loaded.diagnostics.hasErrors)
         #expect(loaded.configuration == nil)
     }
 
-    @Test func `an anchored mapping that is wrong is wrong once`() {
+    @Test func `an error in an anchored mapping is reported once`() {
         let loaded = Loaded(
             """
             cluster:

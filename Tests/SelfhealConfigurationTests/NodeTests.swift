@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 
 @Suite struct NodeTests {
-    @Test func `a node is what its list says, and what it adds`() throws {
+    @Test func `a node has the role of its list and its own roles`() throws {
         let loaded = Loaded(
             """
             cluster:
@@ -41,12 +41,12 @@ import Testing
         #expect(inventory["old"]?.monitor == .zookeeper(ask: [.srvr]))
     }
 
-    @Test func `the cluster has a name even if nobody gave it one`() {
+    @Test func `the cluster has a default name`() {
         #expect(Loaded.withCluster("").configuration?.inventory.clusterName == "kafka")
         #expect(Loaded.withCluster("").configuration?.inventory.clusterID == "")
     }
 
-    @Test func `a named port moves the main one, and may not contradict it`() throws {
+    @Test func `a named port overrides the main port, and may not contradict it`() throws {
         let moved = Loaded.withNodes("{ host: a, ports: { client: 2182 } }")
         #expect(moved.diagnostics == [])
         #expect(moved.configuration?.inventory["a"]?.ports == ["client": 2_182])
@@ -57,7 +57,7 @@ import Testing
         )
     }
 
-    @Test func `a port that moved leaves its place to another`() {
+    @Test func `an overridden port frees its number for another`() {
         let loaded = Loaded.withNodes(
             "{ name: a, host: h, ports: { client: 1 } }",
             "{ name: b, host: h }",

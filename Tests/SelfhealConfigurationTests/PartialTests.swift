@@ -11,7 +11,7 @@ import Testing
         "http: {}\nstore: { folder: /srv/store }",
         "store: { folder: /srv/store }\npeople: [{ roles: [sre] }]", "monitors: []\nstore: { folder: /srv/store }",
     ])
-    func `a mistake elsewhere leaves the store and the people`(text: String) {
+    func `the store and the users are still loaded despite an error elsewhere`(text: String) {
         let result = Loaded.withCluster(text).result
         #expect(result.configuration == nil)
         #expect(result.partial?.storeFolder == "/srv/store")
@@ -21,13 +21,13 @@ import Testing
         "store: { foldr: /srv/store }", "store: { folder: [] }", "store: { folder: \"${NOT_THERE}\" }",
         "stoer: { folder: /srv/store }", "store: { folder: a, group: [] }", "include: [not_there.yaml]",
     ])
-    func `where the store is must be certain`(text: String) {
+    func `there is no partial configuration if the store's location is invalid`(text: String) {
         let result = Loaded.withCluster(text).result
         #expect(result.configuration == nil)
         #expect(result.partial == nil)
     }
 
-    @Test func `one without a mistake has no need of it`() {
+    @Test func `a valid configuration has no partial result`() {
         #expect(Loaded.withCluster("").result.partial == nil)
     }
 }

@@ -27,7 +27,7 @@ import Testing
         #expect(loaded.configuration?.allowsSpeakingForOthers == false)
     }
 
-    @Test func `nobody is listed twice, and no user speaks for two`() {
+    @Test func `duplicate names and Unix users are refused`() {
         let loaded = Loaded.withCluster(
             """
             people:
@@ -45,7 +45,7 @@ import Testing
         )
     }
 
-    @Test func `a nameless person and a switch that is no boolean are refused`() {
+    @Test func `a person without a name and a non-boolean switch are refused`() {
         let loaded = Loaded.withCluster(
             "people: [❶{ roles: [sre] }❶]\nsecurity: { speak_for_others: ❷\"true\"❷ }\n"
         )

@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test(arguments: ["https://h/x", "https://h/x\n", "https://h/x\r\nmore\n"])
-    func `the first line of the file is the secret, and no secret in the file`(secret: String) {
+    func `a secret file gives its first line, without the inline-secret warning`(secret: String) {
         let loaded = Self.load(secret)
         #expect(loaded.diagnostics == [])
         let urls = loaded.configuration?.channels.map {
@@ -35,21 +35,21 @@ import Testing
     }
 
     @Test(arguments: [nil, "", "\nhttps://h/x", String(repeating: "x", count: 65_537)] as [String?])
-    func `a file that has no secret is told once, where it is named`(secret: String?) {
+    func `an unusable secret file is reported once, where it is named`(secret: String?) {
         let loaded = Self.load(secret)
         #expect(loaded.diagnostics.map(\.code.number) == [567])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❷"]])
         #expect(loaded.configuration == nil)
     }
 
-    @Test func `who tells nobody anything does without the channel`() {
+    @Test func `a command that sends no notifications loads without the channel`() {
         let loaded = Self.load(nil, reading: true)
         #expect(loaded.diagnostics == [])
         #expect(loaded.configuration?.channels == [])
         #expect(loaded.result.incomplete.map(\.missing) == [["file:/etc/selfheal/secrets/chat"]])
     }
 
-    @Test func `a secret that a layer above replaces need not be there`() {
+    @Test func `a secret that a higher layer replaces need not exist`() {
         let loaded = Loaded(
             "cluster: { zookeeper_nodes: [{ host: \"${GONE}\" }] }\nstore: { folder: \"${file:gone}\" }",
             environment: ["HERE": "zk1"],
@@ -62,7 +62,7 @@ import Testing
         #expect(loaded.configuration?.inventory.nodes.map(\.host) == ["zk1"])
     }
 
-    @Test func `a path is taken from the folder of the file that names it`() {
+    @Test func `a path is resolved against the directory of the file that names it`() {
         let loaded = Loaded(
             "include: parts/chat.yaml\ncluster: { zookeeper_nodes: [{ host: zk1 }] }",
             files: [

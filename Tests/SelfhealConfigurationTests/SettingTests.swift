@@ -21,7 +21,7 @@ import Testing
         Loaded(self.text, settings: settings)
     }
 
-    @Test func `a setting lies above all files, and the last one wins`() throws {
+    @Test func `a setting overrides all files, and the last one wins`() throws {
         let loaded = Loaded(
             Self.text + "\nproduction: { monitoring: { interval: 20s } }",
             overlay: "production",
@@ -34,14 +34,14 @@ import Testing
         #expect(configuration.inventory.clusterName == "x")
     }
 
-    @Test func `nodes are named, and a name with a full stop is quoted`() throws {
+    @Test func `nodes are addressed by name, and a name with a dot is quoted`() throws {
         let loaded = Self.load("cluster.zookeeper_nodes.\"zk1.east\".port=2182", "cluster.zookeeper_nodes.zk2.rack=b")
         #expect(loaded.diagnostics == [])
         #expect(loaded.configuration?.inventory["zk1.east"]?.ports == ["client": 2_182])
         #expect(loaded.configuration?.inventory["zk2"]?.rack == "b")
     }
 
-    @Test func `a value is YAML, and nothing takes the key away`() {
+    @Test func `a value is YAML, and an empty value removes the key`() {
         #expect(Self.load("watch.channels=[]").configuration?.watch.channels == [])
         #expect(Self.load("watch.channels=").configuration?.watch.channels == [])
         #expect(Self.load("watch=null").configuration?.watch.channels == [])
@@ -55,7 +55,7 @@ import Testing
         ("monitoring.upafter=2", 102, 12), ("watch.channels=[a", 12, 16), ("environment=production", 568, 1),
         ("cluster.zookeeper_nodes.zk9.port=1", 565, 25),
     ])
-    func `a mistake is named at its place on the command line`(setting: String, code: UInt16, column: Int) {
+    func `an error is reported at its position on the command line`(setting: String, code: UInt16, column: Int) {
         let loaded = Self.load("watch.cooldown=1m", setting)
         if code == 12 {
             // The message for an open bracket comes from libyaml, so only check that an error is reported.
@@ -72,7 +72,7 @@ import Testing
         #expect(loaded.found == ["RB0564 --set"])
     }
 
-    @Test func `a key that goes on for ever is no key`() {
+    @Test func `an overlong key is refused`() {
         let loaded = Self.load(String(repeating: "a.", count: 50_000) + "a=1")
         #expect(loaded.found == ["RB0564 --set:1"])
     }

@@ -15,7 +15,7 @@ import Testing
     private static let people = "people: [{ name: ada, roles: [on_call] }]\n"
     private static let channels = "notifications: { channels: { oncall: { kind: console } } }\n"
 
-    @Test func `everything that is said is kept, and the rest is as it is by default`() throws {
+    @Test func `given keys are kept, and the others have their defaults`() throws {
         let loaded = Loaded.withCluster(
             Self.people + Self.channels + """
                 monitoring: { interval: 5s, timeout: 2s, down_after: 3, up_after: 1 }
@@ -91,7 +91,7 @@ import Testing
         #expect(Loaded.withCluster("monitoring: { interval: 2s }").configuration?.watch.timeout == Milliseconds(1_600))
     }
 
-    @Test func `seconds are seconds, and a method that fits no node is named`() {
+    @Test func `intervals in seconds are read, and a method that matches no node is reported`() {
         let loaded = Loaded.withCluster(
             "monitoring: { interval_seconds: 30, timeout_seconds: 15, methods: [socket, jmx] }"
         )
@@ -122,13 +122,13 @@ import Testing
         ("http: { listen: '127.0.0.1:80', webhooks: { a: ❶{}❶ } }", 541),
         ("http: { listen: ❶'0.0.0.0:80'❶, alertmanager: { open: true } }", 542),
     ])
-    func `a mistake is named at its place`(text: String, code: UInt16) {
+    func `an error is reported at its position`(text: String, code: UInt16) {
         let loaded = Loaded.withCluster(Self.people + Self.channels + text)
         #expect(loaded.diagnostics.map(\.code.number) == [code])
         #expect(loaded.diagnostics.map(\.span) == [loaded.source["❶"]])
     }
 
-    @Test func `whom the service believes is kept, and never shown`() throws {
+    @Test func `the HTTP credentials are loaded and never shown`() throws {
         let loaded = Loaded.withCluster(
             """
             http:

@@ -33,13 +33,13 @@ import Testing
         (loaded.configuration?.inventory[name]?.ssh?.jumps ?? []).map { "\($0.access.user)@\($0.access.address)" }
     }
 
-    @Test func `a way leads over a jump host, and over those that it needs itself`() {
+    @Test func `a jump host's own jump hosts are included in the route`() {
         let loaded = Self.loaded(Self.node("a", "jump: b2"), ssh: Self.bastions)
         #expect(loaded.diagnostics == [])
         #expect(self.way(loaded, to: "a") == ["u@10.0.0.1", "jump@10.0.0.2"])
     }
 
-    @Test func `a way leads over a node, and a default is overridden by none`() {
+    @Test func `a node can be a jump host, and none overrides the default`() {
         let nodes = [Self.node("a"), Self.node("edge", "jump: none")].joined(separator: ", ")
         let loaded = Self.loaded(nodes, ssh: "jump: edge")
         #expect(loaded.diagnostics == [])
@@ -47,7 +47,7 @@ import Testing
         #expect(self.way(loaded, to: "edge") == [])
     }
 
-    @Test func `a list is the way as it is written`() {
+    @Test func `a list of jump hosts is used as written`() {
         let loaded = Self.loaded(
             [Self.node("a", "jump: [b1, c]"), Self.node("c")].joined(separator: ", "),
             ssh: Self.bastions
@@ -58,18 +58,18 @@ import Testing
     @Test(arguments: [
         ("jump: nowhere", 526), ("jump: a", 527), ("jump: [b1, b1]", 527), ("jump: [b2, c, d]", 528),
     ])
-    func `a way that cannot be gone is refused`(jump: String, code: UInt16) {
+    func `an invalid jump route is refused`(jump: String, code: UInt16) {
         let nodes = [Self.node("a", jump), Self.node("c"), Self.node("d")].joined(separator: ", ")
         let loaded = Self.loaded(nodes, ssh: Self.bastions)
         #expect(loaded.diagnostics.map(\.code.number) == [code])
     }
 
-    @Test func `two nodes that lead to each other lead nowhere`() {
+    @Test func `a cycle of jump hosts is refused`() {
         let loaded = Self.loaded([Self.node("a", "jump: c"), Self.node("c", "jump: a")].joined(separator: ", "))
         #expect(loaded.diagnostics.map(\.code.number) == [527, 527])
     }
 
-    @Test func `a passphrase is where it is to be had, and its value is never read here`() {
+    @Test func `a passphrase is stored as a reference, and its value is not read`() {
         let ssh = "passphrase: \"${SECRET}\""
         let loaded = Self.loaded(Self.node("a"), ssh: ssh, environment: ["SECRET": "hunter2"])
         #expect(loaded.diagnostics == [])
@@ -89,13 +89,13 @@ import Testing
         #expect(standard.configuration?.inventory["a"]?.ssh?.agent == AgentAccess(socket: nil, publicKey: hostKey))
     }
 
-    @Test func `a known-hosts file pins a node that says nothing`() {
+    @Test func `a known-hosts file covers a node without its own host key`() {
         let loaded = Self.loaded("{ host: a }", ssh: "known_hosts: known")
         #expect(loaded.diagnostics == [])
         #expect(loaded.configuration?.inventory["a"]?.ssh?.knownHosts == "/etc/selfheal/known")
     }
 
-    @Test func `who is become is said by the node, else its role, else for all`() {
+    @Test func `become comes from the node, then its role, then the default`() {
         let nodes = """
             { host: a, ssh: { host_key: '\(hostKey)', become: own } }, \
             { host: b, roles: [db], ssh: { host_key: '\(hostKey)' } }, \(Self.node("c"))

@@ -57,7 +57,7 @@ import Testing
         news.compactMap { if case .refused(let refusal) = $0 { refusal } else { nil } }.first
     }
 
-    @Test func `a run is carried out, followed by its own machine, and known to the watch`() async throws {
+    @Test func `a manual run is executed, can be followed, and is known to the monitor`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         let runbook = try Service.runbook(folder)
@@ -78,7 +78,7 @@ import Testing
         try await service.stop()
     }
 
-    @Test func `what does not fit is refused with the reason, and nothing is written down`() async throws {
+    @Test func `an invalid request is refused with the reason, and nothing is stored`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder, people: true)
         let missing = try await self.ask(service, Self.slow, ["size": .string("small")])
@@ -92,8 +92,7 @@ import Testing
         try await service.stop()
     }
 
-    @Test func `a second run of the same runbook is refused, and whoever looks away leaves the run alone`() async throws
-    {
+    @Test func `a second run of a runbook is refused, and a run outlives its follower`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder, people: true)
         let parameters: [String: Fact] = ["event": .string("x"), "size": .string("small")]
@@ -113,7 +112,7 @@ import Testing
         try await service.stop()
     }
 
-    @Test func `an engine that watches nothing takes no runs`() async throws {
+    @Test func `an engine without a daemon accepts no runs`() async throws {
         let folder = try Service.folder()
         let engine = try Engine.open(try Service.configuration(folder))
         let line = OperatorClient(configuration: engine.configuration)

@@ -6,7 +6,7 @@ import Testing
 @testable import SelfhealDaemon
 
 @Suite struct FileStateTests {
-    @Test func `one edit is read once, when it is whole`() {
+    @Test func `an edit is read once, after it is complete`() {
         var files = FileState("a\t1\nb\t1")
         // The file is written in two steps.
         let states = ["a\t1\nb\t1", "a\t2\nb\t1", "a\t3\nb\t1", "a\t3\nb\t1"]

@@ -39,7 +39,7 @@ import Testing
         #expect(written.all == (1...1_000).map { "\($0)" })
     }
 
-    @Test func `words that are found later stand where they belong`() async throws {
+    @Test func `entries formatted later keep their position`() async throws {
         let written = Written()
         let book = LogBuffer { written.add($0) }
         for number in stride(from: 1, to: 100, by: 2) {
@@ -54,7 +54,7 @@ import Testing
         #expect(written.all.filter { $0 != "0" } == (1...100).map { "\($0)" })
     }
 
-    @Test func `whoever logs does not wait for a reader that has stopped, and what had no room is counted`() {
+    @Test func `logging does not block on a stalled reader, and dropped entries are counted`() {
         let written = Written()
         let gate = DispatchSemaphore(value: 0)
         var limits = LogBuffer.Limits()
@@ -80,7 +80,7 @@ import Testing
         #expect(note?.hasPrefix("\(101 - numbers.count) ") == true)
     }
 
-    @Test func `the newest entries are there for who asks later, and those that come for who follows`() async throws {
+    @Test func `recent entries can be queried, and new ones are streamed to followers`() async throws {
         var limits = LogBuffer.Limits()
         limits.newest = 3
         let book = LogBuffer(limits: limits) { _ in }
@@ -96,7 +96,7 @@ import Testing
         #expect(await iterator.next()?.message == "6")
     }
 
-    @Test func `there is room for so many followers, and for another when one has gone`() async throws {
+    @Test func `followers are limited, and a slot is freed when one leaves`() async throws {
         var limits = LogBuffer.Limits()
         limits.followers = 1
         let book = LogBuffer(limits: limits) { _ in }
@@ -107,7 +107,7 @@ import Testing
         #expect(book.entries(last: 0, following: true) != nil)
     }
 
-    @Test func `a line of JSON is read as the entry that it was`() {
+    @Test func `an entry round-trips through JSON`() {
         let entry = Self.entry(7)
         #expect(LogEntry(json: entry.json) == entry)
         #expect(LogEntry(json: #"{"at":1,"level":"loud","event":"x","message":"y"}"#) == nil)

@@ -28,7 +28,7 @@ import Testing
         #expect(Service.ledger(folder) == ledger.sorted())
     }
 
-    @Test func `an alert is acted upon once, however often it is sent`() async throws {
+    @Test func `a repeated alert starts one run`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         for round in 0..<3 {
@@ -47,7 +47,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `what comes after its own end starts nothing, and what stands beside rubbish does`() async throws {
+    @Test func `an alert after its resolution starts nothing, and one next to invalid alerts does`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         _ = try await RawClient.post(port: service.port, "/alertmanager", Self.message(["a"], status: "resolved"))
@@ -59,7 +59,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `a runbook with a long line leaves room for the others`() {
+    @Test func `a runbook with a long queue leaves room for the others`() {
         let pulse = DaemonHealth()
         pulse.update { ($0.waitingAlerts, $0.crowdedRunbooks) = (MonitorSettings.alertLimit, ["loud"]) }
         #expect(!pulse.admit(["loud"]))
@@ -68,7 +68,7 @@ import Testing
 
     // An alert that was acknowledged with 200 is handled exactly once across a restart. The test only persists the
     // alerts, as the first daemon does before responding, which is the state after a kill at the worst moment.
-    @Test func `what one daemon took, the next one acts upon, once`() async throws {
+    @Test func `the next daemon handles an accepted alert exactly once`() async throws {
         let folder = try Service.folder()
         let alerts = ["a", "b", "c"].map { event in
             let labels = ["alertname": "Down", "event_id": event]
@@ -107,7 +107,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `a webhook wants its key`() async throws {
+    @Test func `a webhook requires its token`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         let body = #"{"event_id":"w"}"#
@@ -136,7 +136,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `a signed message counts once, and not when it is old or was changed`() async throws {
+    @Test func `a signed message counts once, and is refused if it is old or altered`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         let body = #"{"event_id":"s"}"#
@@ -160,7 +160,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `what is too long, too deep or nothing is refused, and the others are served on`() async throws {
+    @Test func `oversized, deeply nested and invalid bodies are refused without affecting others`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         let port = service.port
@@ -178,7 +178,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `it is well, ready after the first round, and counts what it does`() async throws {
+    @Test func `the daemon is healthy, is ready after the first round, and exports metrics`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         _ = try await Service.wait("is ready") {
@@ -226,7 +226,7 @@ import Testing
         return String(decoding: text, as: UTF8.self)
     }
 
-    @Test func `a good change is live without a restart, and a bad one changes nothing and is told`() async throws {
+    @Test func `a valid change applies without a restart, and an invalid one is only reported`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change { throw Service.NotHappened(description: "it is wrong") }
@@ -245,7 +245,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `without a word on who may send them, no alerts are taken`() async throws {
+    @Test func `alerts are refused unless authentication is configured`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change {
@@ -261,7 +261,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `another store is refused while the engine works`() async throws {
+    @Test func `changing the store is refused while the engine runs`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change {
@@ -272,14 +272,14 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `texts are compared as a whole`() {
+    @Test func `strings are compared in full`() {
         #expect(MessageSignature.areEqual("abc", "abc"))
         for other in ["", "ab", "abd", "abcd", "ABC"] {
             #expect(!MessageSignature.areEqual("abc", other))
         }
     }
 
-    @Test func `a watch that does nothing, or sees nothing come back, is not well`() {
+    @Test func `a daemon without progress or probe results is unhealthy`() {
         var reading = DaemonHealth.Reading()
         reading.handled = Instant(milliseconds: 100_000)
         reading.looked = Instant(milliseconds: 100_000)
@@ -293,7 +293,7 @@ import Testing
         #expect(trouble(145, nodes: 0) == nil)
     }
 
-    @Test func `a port that closes by itself is opened again, and that is told`() async throws {
+    @Test func `a listener that closes unexpectedly is reopened and reported`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         let before = try RawClient(port: service.port)
@@ -313,7 +313,7 @@ import Testing
 
     // A scheduled time that passed while no daemon ran is caught up exactly once, as is the following run. The test
     // leaves the state of a daemon that stopped an hour ago, with a catch-up runbook scheduled every minute.
-    @Test func `a time that was missed is caught up with once, whoever starts and ends`() async throws {
+    @Test func `a missed scheduled time is caught up once across restarts`() async throws {
         let folder = try Service.folder()
         let engine = try Engine.open(try Service.configuration(folder))
         let longAgo = Int64(Date.now.timeIntervalSince1970) - 400 * 86_400
@@ -330,7 +330,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `systemd is told by the socket that it names`() throws {
+    @Test func `systemd is notified through its socket`() throws {
         let path = "/tmp/selfheal-notify-\(UUID().uuidString.prefix(8))"
         let descriptor = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
         defer {

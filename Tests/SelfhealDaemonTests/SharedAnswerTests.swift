@@ -93,7 +93,7 @@ import Testing
         return NodeMonitor(name: "query", probe: .generic(question))
     }
 
-    @Test func `one query that tells of a hundred nodes is asked once, also while its answer is on its way`()
+    @Test func `a query that covers a hundred nodes is sent once, even while it is in flight`()
         async throws
     {
         let oracle = Oracle()
@@ -116,7 +116,7 @@ import Testing
         #expect(oracle.asked.first?.targets == [])
     }
 
-    @Test func `an answer that is too old, or of another question, is none`() async throws {
+    @Test func `a stale result or one for another query is not shared`() async throws {
         let oracle = Oracle()
         let impatient = Self.prober(oracle, every: .zero)
         let inventory = Self.inventory([try Self.query("up")])
@@ -132,7 +132,7 @@ import Testing
         #expect(Set(oracle.asked).count == 4)
     }
 
-    @Test func `two monitors that ask one broker the same share its answer, and one alone asks by itself`() async {
+    @Test func `two monitors share an identical broker probe, and a single monitor probes directly`() async {
         let oracle = Oracle()
         let prober = Self.prober(oracle)
         let monitors = ["a", "b"].map { NodeMonitor(name: $0, probe: .kafka(ask: [])) }

@@ -35,7 +35,7 @@ import Testing
         )
     }
 
-    @Test func `old runs are forgotten when the daemon begins, and that is in the log`() async throws {
+    @Test func `old runs are pruned at startup, and that is logged`() async throws {
         let folder = try Service.folder()
         let store = try SQLiteStore.open(folder: "\(folder)/store", mode: .engine)
         for number in 1...3 {
@@ -51,7 +51,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `a bad change is in the log once`() async throws {
+    @Test func `an invalid change is logged once`() async throws {
         let folder = try Service.folder()
         let service = try await Service(folder)
         service.change { throw Service.NotHappened(description: "it is wrong") }
@@ -64,7 +64,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
     }
 
-    @Test func `each monitor looks, and the one that says down is named`() async throws {
+    @Test func `every monitor probes, and the one that reports down is named`() async throws {
         let server = try ScriptedServer { connection, _ in
             guard connection.request() != nil else {
                 return

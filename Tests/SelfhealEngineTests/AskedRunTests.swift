@@ -50,7 +50,7 @@ import Testing
     }
 
     // A slow approval blocks no other run, and two runs with the same lock never act concurrently.
-    @Test func `a run that waits for its first answer locks nobody out`() async throws {
+    @Test func `a run at its entry gate holds no locks`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
         for name in ["slow", "other"] {
@@ -82,7 +82,7 @@ import Testing
         await engine.close()
     }
 
-    @Test func `who was approved while no engine was there takes the lock when one is`() async throws {
+    @Test func `a run approved without an engine takes its lock on resume`() async throws {
         let fixture = Fixture()
         let first = try Engine.open(fixture.configuration)
         try await first.create(try Self.binding("slow", fixture, isAsked: true), source: "")

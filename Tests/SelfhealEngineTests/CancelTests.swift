@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test(arguments: ["", ", repeat: never"])
-    func `a command under way is stopped, and gone`(keys: String) async throws {
+    func `a cancel stops a running command`(keys: String) async throws {
         let fixture = Fixture()
         let folder = fixture.folder
         let (outcome, witness) = try await self.cancel(
@@ -81,7 +81,7 @@ import Testing
         #expect(kill(pid, 0) != 0)
     }
 
-    @Test func `a wait is given up`() async throws {
+    @Test func `a cancel ends a wait`() async throws {
         let wait = """
               - id: never
                 wait: { http: { url: "http://127.0.0.1:1/" }, until: "result.status == 200", every: 1s }
@@ -91,7 +91,7 @@ import Testing
         #expect(outcome == .cancelled)
     }
 
-    @Test func `a gate is closed`() async throws {
+    @Test func `a cancel closes a gate`() async throws {
         let gate = """
               - id: allow
                 approve: { message: May we?, from: [role:sre], timeout: 15m, on_timeout: refused }
@@ -103,7 +103,7 @@ import Testing
         #expect(witness.effects.contains { if case .closeGate = $0 { true } else { false } })
     }
 
-    @Test func `the pause between two iterations ends, and no further one begins`() async throws {
+    @Test func `a cancel ends the pause between iterations, and no further one starts`() async throws {
         let fixture = Fixture()
         let loop = """
               - id: each

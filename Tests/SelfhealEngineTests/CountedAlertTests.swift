@@ -16,7 +16,7 @@ import Testing
     // A counter that reached its threshold has restarted, which the next daemon can determine only from the alerts
     // before its window.
     @Test(arguments: [(", times: 3 per 1m", 1), (", unless: { alert: Up, within: 1m }", 0)])
-    func `old alerts are gone through again where they are counted`(trigger: String, count: Int) async throws {
+    func `old alerts are reloaded for triggers that count them`(trigger: String, count: Int) async throws {
         let plan = try PlanFixture.plan(
             "runbook: heal\ntriggers: [{ alert: Down\(trigger) }]\nsteps: [{ id: rest, pause: 1s }]"
         )

@@ -26,7 +26,7 @@ import Testing
         )
     }
 
-    @Test func `one engine holds a store, and the second is told which process that is`() async throws {
+    @Test func `a second engine is refused with the process that holds the store`() async throws {
         let fixture = Fixture()
         let first = try Engine.open(fixture.configuration)
         let error = #expect(throws: EngineError.self) {
@@ -38,7 +38,7 @@ import Testing
         await second.close()
     }
 
-    @Test func `a run is carried out, kept, and not carried out again`() async throws {
+    @Test func `a run is executed, stored, and not executed again`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
         try await engine.create(try self.binding(Fixture.here, fixture), source: "")
@@ -52,7 +52,7 @@ import Testing
         await engine.close()
     }
 
-    @Test func `a run that never began takes no word before an engine begins it`() async throws {
+    @Test func `a run that never started accepts no operator request`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
         try await engine.create(try self.binding(Fixture.here, fixture), source: "")
@@ -64,8 +64,7 @@ import Testing
         #expect(error?.message == "run run-1 has not started; start it with 'selfheal resume run-1'")
     }
 
-    @Test func `an operator's word reaches the engine through the socket, and the idle store without one`() async throws
-    {
+    @Test func `an operator request goes through the socket, or directly to an idle store`() async throws {
         let fixture = Fixture()
         let line = OperatorClient(configuration: fixture.configuration)
         let first = try Engine.open(fixture.configuration)
@@ -132,7 +131,7 @@ import Testing
     }
 
     // Two runs with the same lock never act concurrently, whichever engine drives them.
-    @Test func `a run waits for what another one locks, and is refused when that takes too long`() async throws {
+    @Test func `a run waits for another run's lock, and is refused on timeout`() async throws {
         let fixture = Fixture()
         let engine = try Engine.open(fixture.configuration)
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
@@ -164,7 +163,7 @@ import Testing
         await engine.close()
     }
 
-    @Test func `a run that rests keeps its lock, and gives it back when it has ended without an engine`() async throws {
+    @Test func `an interrupted run keeps its lock, and releases it when cancelled without an engine`() async throws {
         let fixture = Fixture()
         let first = try Engine.open(fixture.configuration)
         let holding = Fixture.gate.replacing("steps:", with: "locks: [cluster]\nsteps:")
@@ -187,7 +186,7 @@ import Testing
         await third.close()
     }
 
-    @Test func `a secret is read where the run says, and a run without it does not begin`() async throws {
+    @Test func `a secret is read from its reference, and a run without it does not start`() async throws {
         let fixture = Fixture()
         let text = Fixture.here.replacing("steps:", with: "parameters: { token: { type: secret } }\nsteps:")
             .replacing(

@@ -10,8 +10,7 @@ import Testing
 
 /// Tests a configuration that has lost many of its nodes.
 @Suite struct InventoryMemoryTests {
-    @Test func `the loss of many nodes freezes everything once, also when it is seen by the next engine`() async throws
-    {
+    @Test func `losing many nodes causes one freeze, even if the next engine detects it`() async throws {
         let fixture = Fixture()
         var configuration = fixture.configuration
         configuration.inventory.nodes = (1...6).map { Node(name: NodeName("n\($0)"), host: "n\($0)", roles: []) }

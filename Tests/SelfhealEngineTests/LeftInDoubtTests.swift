@@ -67,7 +67,7 @@ import Testing
         .settle(run: "run-1", step: step, target: nil, happened: true, because: "I looked")
     }
 
-    @Test func `an ended run takes the word of who looked, once`() async throws {
+    @Test func `a finished run's command in doubt can be settled once`() async throws {
         let fixture = Fixture()
         try await self.leave(in: fixture)
         #expect(try await self.state(in: fixture) == "ended_in_doubt cancelled")
@@ -83,7 +83,7 @@ import Testing
         #expect(late == .refused("run run-1 has ended: cancelled"))
     }
 
-    @Test func `the next run of that runbook does not begin before it is settled`() async throws {
+    @Test func `the runbook's next run does not start until the command in doubt is settled`() async throws {
         let fixture = Fixture()
         try await self.leave(in: fixture)
         let engine = try Engine.open(fixture.configuration)

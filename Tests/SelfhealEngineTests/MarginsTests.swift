@@ -133,7 +133,7 @@ import Testing
     }
 
     @Test(arguments: ["stops", "restarts", "wipes", "fences"])
-    func `it may not when the quorum would go with it`(effect: String) async throws {
+    func `a member may not be stopped if that would break the quorum`(effect: String) async throws {
         let ending = try await self.send(effect, seeing: ["zk1": true, "zk2": true])
         let reason =
             "without zk1 there would be no quorum: 1 of the other 2 voters are serving, and the quorum is 2 (zk3 is unreachable)"
@@ -141,7 +141,8 @@ import Testing
     }
 
     @Test(arguments: [("changes", false), ("starts", true)])
-    func `one that was just stopped counts as gone until it is started`(between: String, isSent: Bool) async throws {
+    func `a member that was just stopped counts as down until it is started`(between: String, isSent: Bool) async throws
+    {
         let inventory = Self.members(3, role: "zookeeper")
         let eyes = ProbeSources(serving: ["zk1": true, "zk2": true, "zk3": true])
         let margins = try Self.guardRails(eyes, inventory)
@@ -153,26 +154,26 @@ import Testing
         #expect((ending == Self.done) == isSent)
     }
 
-    @Test func `controllers of Kafka are kept like members of ZooKeeper`() async throws {
+    @Test func `KRaft controllers are protected like ZooKeeper members`() async throws {
         let ending = try await self.send("stops", seeing: ["zk1": true, "zk2": true], role: "kraft_controller")
         #expect(ending != Self.done)
     }
 
-    @Test func `one that serves nobody takes no quorum along, so that a lost one can be healed`() async throws {
+    @Test func `a member that is not serving may be changed, so a lost quorum can be restored`() async throws {
         #expect(try await self.send("wipes", seeing: ["zk1": false, "zk2": false]) == Self.done)
         #expect(try await self.send("restarts", seeing: ["zk1": false]) == Self.done)
     }
 
-    @Test func `one that cannot be seen may be what the quorum hangs by`() async throws {
+    @Test func `an unreachable member may be needed for the quorum`() async throws {
         #expect(try await self.send("restarts", seeing: ["zk2": true]) != Self.done)
     }
 
-    @Test func `what takes nobody down is not asked about, nor are ensembles without a margin`() async throws {
+    @Test func `non-disruptive actions and ensembles without a margin are not checked`() async throws {
         #expect(try await self.send("starts", seeing: [:]) == Self.done)
         #expect(try await self.send("stops", seeing: ["zk1": true], of: 1) == Self.done)
     }
 
-    @Test func `of two acts at once the second does not count on what the first takes down`() async throws {
+    @Test func `the second of two concurrent actions counts the first one's target as down`() async throws {
         let inventory = Self.members(3)
         let hand = Hand(isSlow: true)
         let commands = GuardedCommands(
@@ -213,7 +214,7 @@ import Testing
         return try await self.send(effect, seeing: serving, in: inventory, threshold: threshold)
     }
 
-    @Test func `what fell since the run began counts before each act`() async throws {
+    @Test func `failures since the start of the run count before each action`() async throws {
         #expect(try await self.stop(seeing: ["zk1": true, "zk2": true, "zk3": true], of: 3) == Self.done)
         let ending = try await self.stop("restarts", seeing: ["zk1": true, "zk2": false, "zk3": false], of: 3)
         guard case .notSent(let reason) = ending else {
@@ -234,7 +235,7 @@ import Testing
 
     // No automatic batch, however large, takes down a whole peer group. Three brokers are stopped in quick succession,
     // and each keeps answering for a moment.
-    @Test func `of three brokers one is stopped`() async throws {
+    @Test func `only one of three brokers is stopped`() async throws {
         var inventory = Self.members(3, role: "kafka_broker")
         for index in inventory.nodes.indices {
             inventory.nodes[index].monitor = .tcp(port: "broker")
@@ -270,7 +271,7 @@ import Testing
     }
 
     @Test(arguments: [(nil, true), (0, true), (12, false)] as [(Int?, Bool)])
-    func `a broker is kept that partitions need to take writes`(kept: Int?, isSent: Bool) async throws {
+    func `a broker is not stopped if partitions need it for writes`(kept: Int?, isSent: Bool) async throws {
         let inventory = Self.brokers()
         let commands = GuardedCommands(
             base: Hand(),
@@ -283,7 +284,7 @@ import Testing
         }
     }
 
-    @Test func `of two brokers at once the second waits for another time`() async throws {
+    @Test func `the second of two concurrent broker actions is not sent`() async throws {
         let inventory = Self.brokers()
         let ledger = SharedLedger()
         let first = try Self.guardRails(ProbeSources(serving: [:]), inventory, kept: 0, ledger: ledger)
@@ -298,7 +299,7 @@ import Testing
     }
 
     @Test(arguments: [["zk1": false, "zk2": false, "zk3": true], ["zk1": true, "zk2": true, "zk3": true]])
-    func `what members say counts for more than what their monitors do`(seen: [NodeName: Bool]) async throws {
+    func `a member's own status takes precedence over its monitors`(seen: [NodeName: Bool]) async throws {
         let inventory = Self.members(3)
         let eyes = ProbeSources(serving: seen, own: ["zk1": true, "zk2": false, "zk3": true])
         let margins = try Self.guardRails(eyes, inventory)

@@ -47,7 +47,7 @@ import Testing
         .success(.approved(by: person, step: StepKey("allow"), approvals: count, needed: 2))
     }
 
-    @Test func `two people open the gate, and each has one vote`() async throws {
+    @Test func `two approvers open the gate, and each has one vote`() async throws {
         let run = try self.atGate()
         #expect(try await self.perform(self.vote(), as: "ada-user", on: run) == self.approved(by: "ada", 1))
         let again = try await self.perform(self.vote(), as: "ada-user", on: run)

@@ -59,12 +59,12 @@ import Testing
         "  - id: act\n    run: { targets: \"\(targets)\", service: \(service), do: start }\n    timeout: 10s"
     }
 
-    @Test func `what fits is not spoken of`() throws {
+    @Test func `a valid plan has no problems`() throws {
         let steps = self.run("app") + "\n" + self.gate("from: [role:sre], needed: 2, channels: [oncall]")
         #expect(try self.misfits(steps) == [])
     }
 
-    @Test func `a service without a command is told with the services there are`() throws {
+    @Test func `a service without a command is reported with the available services`() throws {
         let misfit = try #require(try self.misfits(self.run("solr")).first)
         #expect(misfit.message == "there is no command to start 'solr' on n1, n2, n3")
         #expect(misfit.help.hasSuffix("available services: app"))
@@ -73,12 +73,12 @@ import Testing
         #expect(!misfit.isWarning)
     }
 
-    @Test func `a node that cannot be reached is no target of a command`() throws {
+    @Test func `a node without SSH access cannot be a command's target`() throws {
         let misfits = try self.misfits(self.run("app"), isReachable: false)
         #expect(misfits.map(\.message) == ["commands cannot be sent to n1, n2, n3: SSH access is not configured"])
     }
 
-    @Test func `of computed targets only what fits none is surely wrong`() throws {
+    @Test func `computed targets are an error only if no candidate fits`() throws {
         let look = "  - id: look\n    probe: { targets: all, tcp: { port: app } }\n"
         let targets = "steps.look.results.filter(r, r.open).map(r, r.target)"
         #expect(try self.misfits(look + self.run("app", on: targets)) == [])
@@ -90,7 +90,7 @@ import Testing
         "wait: { targets: all, tcp: { port: ap }, until: result.open, every: 1s }",
         "run: { targets: all, service: app, do: start }\n    verify: { tcp: { port: ap }, expect: result.open }",
     ])
-    func `a port that no target has is told before anybody asks there`(verb: String) throws {
+    func `a port that no target has is reported in advance`(verb: String) throws {
         let misfit = try #require(try self.misfits("  - id: look\n    \(verb)\n    timeout: 10s").first)
         #expect(misfit.message == "there is no port 'ap' on n1, n2, n3")
         #expect(misfit.help == "available ports: app; you can also use a number up to 65535")
@@ -100,7 +100,7 @@ import Testing
         #expect(try self.misfits("  - id: look\n    probe: { targets: all, tcp: { port: 8080 } }") == [])
     }
 
-    @Test func `a channel that is not there is told`() throws {
+    @Test func `an unknown channel is reported`() throws {
         let steps = "  - id: tell\n    notify: { channels: [pager, oncall], message: hello }"
         let misfits = try self.misfits(steps)
         #expect(misfits.map(\.message) == ["the configuration has no channel 'pager'"])
@@ -108,12 +108,12 @@ import Testing
         #expect(misfits.map(\.word) == ["pager"])
     }
 
-    @Test func `pods cannot be asked about where nobody says where Kubernetes is`() throws {
+    @Test func `a Kubernetes probe needs a configured API`() throws {
         let misfits = try self.misfits("  - id: look\n    probe: { kubernetes: { namespace: kafka, pod: kafka-0 } }")
         #expect(misfits.map(\.message) == ["the address of the Kubernetes API is not configured"])
     }
 
-    @Test func `an empty selection is a warning, and one error for all steps that are about it`() throws {
+    @Test func `an empty selection is a warning, and one error for all steps that use it`() throws {
         let look = "  - id: look\n    probe: { targets: all, tcp: { port: app } }"
         let again = look.replacing("id: look", with: "id: look_again")
         let misfits = try self.misfits("\(look)\n\(again)", targets: "all: { role: nothing }")
@@ -127,14 +127,14 @@ import Testing
         #expect(guarded.map(\.isWarning) == [true])
     }
 
-    @Test func `a node that is named and not there is an error`() throws {
+    @Test func `an unknown named node is an error`() throws {
         let look = "  - id: look\n    probe: { targets: all, tcp: { port: app } }"
         let misfits = try self.misfits(look, targets: "all: { nodes: [n1, n9] }")
         #expect(misfits.map(\.message) == ["'all' names the node 'n9', which is not in the configuration"])
         #expect(!misfits[0].isWarning)
     }
 
-    @Test func `a node that a parameter names and that is not there is an error as well`() throws {
+    @Test func `an unknown node in a parameter is an error too`() throws {
         let look = "  - id: look\n    probe: { targets: all, tcp: { port: app } }"
         let targets =
             "all: { nodes: [\"${{ parameters.host }}\"] }\nparameters: { host: { type: string } }"
@@ -148,7 +148,7 @@ import Testing
         #expect(misfits.first?.isWarning == false)
     }
 
-    @Test func `a role that nobody has, and a person who is not there`() throws {
+    @Test func `an unassigned role and an unknown person are reported`() throws {
         #expect(
             try self.misfits(self.gate("from: [role:boss]")).map(\.message) == [
                 "no entry of 'people:' has the role 'boss'"
@@ -157,7 +157,7 @@ import Testing
         #expect(try self.misfits(self.gate("from: [person:zoe]")).map(\.message) == ["'people:' has no 'zoe'"])
     }
 
-    @Test func `more approvals than people who may give them`() throws {
+    @Test func `needing more approvals than there are approvers is reported`() throws {
         let misfits = try self.misfits(self.gate("from: [role:sre], needed: 3"))
         #expect(
             misfits.map(\.message) == [
@@ -167,7 +167,7 @@ import Testing
         #expect(try self.misfits(self.gate("from: [role:sre, role:manager], needed: 3")) == [])
     }
 
-    @Test func `who starts the run does not count`() throws {
+    @Test func `the requester does not count as an approver`() throws {
         let steps = self.gate("from: [role:sre], needed: 2")
         let misfit = try #require(try self.misfits(steps, by: "ada").first)
         #expect(misfit.message.contains("the requester ada"))

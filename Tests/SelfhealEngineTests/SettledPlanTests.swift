@@ -37,7 +37,7 @@ import Testing
         return (plan, source, binding)
     }
 
-    @Test func `the configuration's value is in the plan, and so in what is approved`() throws {
+    @Test func `a configured value is in the plan, and therefore in the approval`() throws {
         let (given, _, binding) = try self.settled("settings: { settle_time: 5m, other: 1 }")
         #expect(given.diagnostics == [])
         #expect(given.plan.settings?.map(\.value) == [.span(.minutes(5))])
@@ -46,7 +46,7 @@ import Testing
         #expect(given.plan.digest != silent.plan.digest && binding.digest != other.digest)
     }
 
-    @Test func `a site gives a parameter another default`() throws {
+    @Test func `the configuration can override a parameter's default`() throws {
         let (settled, _, _) = try self.settled("defaults: { mend: { rounds: 3 }, another: { rounds: 4 } }")
         #expect(settled.diagnostics == [])
         #expect(settled.plan.parameters.map(\.defaultValue) == [.int(3)])
@@ -55,13 +55,13 @@ import Testing
     @Test(arguments: [
         (132, "mend: { rounds: ❶many❶ }"), (132, "mend: { ❶round❶: 3 }"), (133, "❶mendd❶: { rounds: 3 }"),
     ])
-    func `a default that fits nothing is told where it stands`(code: Int, text: String) throws {
+    func `a default that matches no parameter is reported at its position`(code: Int, text: String) throws {
         let (settled, source, _) = try self.settled("defaults: { \(text) }")
         #expect(settled.diagnostics.map { Int($0.code.number) } == [code])
         #expect(settled.diagnostics.first?.span == source["❶"])
     }
 
-    @Test func `a value of the wrong kind is told where it stands`() throws {
+    @Test func `a value of the wrong type is reported at its position`() throws {
         let (settled, source, _) = try self.settled("settings: { settle_time: ❶soon❶ }")
         #expect(settled.diagnostics.map(\.code.number) == [132])
         #expect(settled.diagnostics.first?.span == source["❶"])
@@ -69,7 +69,7 @@ import Testing
         #expect(settled.diagnostics.hasErrors)
     }
 
-    @Test func `a name that is nearly right is told, and one of another runbook is not`() throws {
+    @Test func `a misspelled name is reported, and another runbook's name is not`() throws {
         let (settled, source, _) = try self.settled("settings: { ❶setle_time❶: 5m, folder: /x }")
         #expect(settled.diagnostics.map(\.code.number) == [133])
         #expect(settled.diagnostics.first?.span == source["❶"])
@@ -77,7 +77,7 @@ import Testing
         #expect(!settled.diagnostics.hasErrors)
     }
 
-    @Test func `a cluster that is not there does not fit`() throws {
+    @Test func `an unknown cluster is reported`() throws {
         let misfits = { (binding: RunBinding) in
             Preflight(PlanPreview(of: binding), of: binding, people: [], channels: []).misfits
         }

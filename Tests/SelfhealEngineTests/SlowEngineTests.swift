@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    @Test func `an engine that takes long is named once, and its answer still counts`() async throws {
+    @Test func `a slow engine is reported once, and its response still counts`() async throws {
         let fixture = Fixture()
         let (stuck, letGo) = AsyncStream.makeStream(of: Void.self)
         let server = try await self.listen(in: fixture, until: stuck)
@@ -46,7 +46,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `an engine that does not answer is given up, with what to do`() async throws {
+    @Test func `an unresponsive engine times out with advice`() async throws {
         let fixture = Fixture()
         let (stuck, letGo) = AsyncStream.makeStream(of: Void.self)
         let server = try await self.listen(in: fixture, until: stuck)

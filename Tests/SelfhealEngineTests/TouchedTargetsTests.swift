@@ -134,13 +134,13 @@ import Testing
         return (names, refused, events)
     }
 
-    @Test func `a run changes as many targets as it may, and is told why it may not change the next`() async throws {
+    @Test func `a run changes targets up to its limit, and the next is refused with the reason`() async throws {
         let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perRun: 2))
         #expect(driven.sent == ["n1", "n2"])
         #expect(driven.refused == ["this run has already changed 2 targets, and the blast-radius limit per run is 2"])
     }
 
-    @Test func `of one failure domain it changes fewer`() async throws {
+    @Test func `a run has a lower limit per failure domain`() async throws {
         let driven = try await self.drive(try Self.binding(), BlastRadiusLimits(perDomain: 1))
         #expect(driven.sent == ["n1"])
         let reason =
@@ -148,12 +148,12 @@ import Testing
         #expect(driven.refused == [reason])
     }
 
-    @Test func `what only reads is not counted, and without a limit nothing is refused`() async throws {
+    @Test func `read-only commands are not counted, and without a limit nothing is refused`() async throws {
         #expect(try await self.drive(try Self.binding("reads"), BlastRadiusLimits(perRun: 1)).sent.count == 4)
         #expect(try await self.drive(try Self.binding(), BlastRadiusLimits()).sent.count == 4)
     }
 
-    @Test func `a run that is taken up again has changed what it had changed`() async throws {
+    @Test func `a resumed run counts its earlier changes`() async throws {
         let binding = try Self.binding()
         let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 3), stoppingAfter: 2)
         #expect(driven.sent == ["n1", "n2"])
@@ -171,7 +171,7 @@ import Testing
         #expect(try await self.refusal(by: touched, of: "n2") == nil)
     }
 
-    @Test func `a limit that is changed holds for a run that is under way`() async throws {
+    @Test func `a changed limit applies to a run in progress`() async throws {
         let most = Atomic(1)
         let touched = Self.guardRails(BlastRadiusLimits(perRun: most.load(ordering: .relaxed)), for: try Self.binding())
         #expect(try await self.refusal(by: touched, of: "n1") == nil)
@@ -181,7 +181,7 @@ import Testing
         #expect(try await self.refusal(by: touched, of: "n3") != nil)
     }
 
-    @Test func `what was not sent has changed nothing`() async throws {
+    @Test func `an unsent command does not count as a change`() async throws {
         let limits = BlastRadiusLimits(perRun: 1, together: SharedBlastRadiusLimits(targets: 1))
         let touched = Self.guardRails(limits, for: try Self.binding())
         #expect(try await self.refusal(by: touched, of: "n1", ending: .notSent(reason: "no route")) == "no route")
@@ -274,7 +274,7 @@ import Testing
 
     private static let two = BlastRadiusLimits(together: SharedBlastRadiusLimits(targets: 2, window: .minutes(10)))
 
-    @Test func `all runs together change as many targets as they may, and later again`() async throws {
+    @Test func `all runs share a limit that resets after its window`() async throws {
         let ledger = SharedLedger()
         let binding = try Self.binding()
         let first = try await self.drive(binding, Self.two, stoppingAfter: 1, ledger: ledger)
@@ -289,7 +289,7 @@ import Testing
         #expect(later.sent == ["n1", "n2"])
     }
 
-    @Test func `what an earlier engine changed counts, and what was never sent does not`() async throws {
+    @Test func `an earlier engine's changes count, and unsent commands do not`() async throws {
         let binding = try Self.binding()
         let driven = try await self.drive(binding, BlastRadiusLimits(perRun: 1))
         #expect(driven.sent == ["n1"])
@@ -298,7 +298,7 @@ import Testing
         #expect(touches == ["n1": Instant(milliseconds: 1_000)])
     }
 
-    @Test func `of one failure domain all runs together change fewer`() async throws {
+    @Test func `all runs share a lower limit per failure domain`() async throws {
         let limits = BlastRadiusLimits(together: SharedBlastRadiusLimits(perDomain: 1, window: .minutes(10)))
         let driven = try await self.drive(try Self.binding(), limits)
         #expect(driven.sent == ["n1"])

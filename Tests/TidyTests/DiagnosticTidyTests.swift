@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `a page is called what its code is, and says what it means and what to do`() throws {
+    @Test func `a page is named after its code, and has a meaning and a fix`() throws {
         for name in try Repository.names(in: "docs/diagnostics") {
             let code = String(name.dropLast(".md".count))
             let page = try Repository.file("docs/diagnostics/\(name)").text
@@ -64,7 +64,7 @@ import Testing
     @Test(
         arguments: try Repository.names(in: "runbooks").filter { $0.hasSuffix(".yaml") && !$0.hasSuffix(".test.yaml") }
     )
-    func `a runbook that is shipped has nothing wrong with it`(name: String) throws {
+    func `a shipped runbook has no diagnostics`(name: String) throws {
         let file = try Repository.file("runbooks/\(name)")
         let checked = CheckedRunbook(path: file.path, text: file.text)
         let problems = checked.diagnostics.map { checked.file.render($0) }.joined(separator: "\n")

@@ -18,7 +18,7 @@ import Testing
     }
 
     @Test(arguments: try ShownRunbook.all())
-    func `a runbook that readers are shown compiles without a word of complaint`(runbook: ShownRunbook) {
+    func `every runbook in the documentation compiles without diagnostics`(runbook: ShownRunbook) {
         let checked = CheckedRunbook(path: runbook.path, text: runbook.text, loader: runbook.loader)
         let complaints = DiagnosticRenderer(files: [checked.file]).render(checked.diagnostics)
         #expect(checked.diagnostics.isEmpty, "\(complaints)")
@@ -37,7 +37,7 @@ import Testing
         #expect(isShown)
     }
 
-    @Test func `each page of the documentation that another one points at is there`() throws {
+    @Test func `every link between documentation pages resolves`() throws {
         for path in try Checkout.pages() {
             let folder = URL(fileURLWithPath: path).deletingLastPathComponent().relativePath
             for link in try Checkout.text(of: path).matches(of: /\]\(([^)#: ]+)[^): ]*\)/) {

@@ -18,7 +18,7 @@ import Testing
     ]
 
     @Test(arguments: names)
-    func `a shipped runbook has a page that tells what it needs`(name: String) throws {
+    func `every shipped runbook has a page with the required sections`(name: String) throws {
         let page = try Repository.file("docs/runbooks/\(name).md").text
         #expect(page.hasPrefix("# \(name)\n"))
         for part in Self.parts {
@@ -40,14 +40,14 @@ import Testing
         #expect(index.contains("](\(name).md)"), "\(name) is not in the list")
     }
 
-    @Test func `there is no page about a runbook that is not there`() throws {
+    @Test func `every runbook page belongs to a shipped runbook`() throws {
         #expect(!Self.names.isEmpty)
         for page in try Repository.names(in: "docs/runbooks") where page != "README.md" {
             #expect(Self.names.contains(String(page.dropLast(".md".count))), "\(page)")
         }
     }
 
-    @Test func `every scenario that a page names is there`() throws {
+    @Test func `every scenario that a page names exists`() throws {
         for page in try Repository.names(in: "docs/runbooks") {
             let text = try Repository.file("docs/runbooks/\(page)").text
             for part in text.split(separator: "--scenario ").dropFirst() {

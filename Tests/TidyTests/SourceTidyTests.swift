@@ -15,7 +15,7 @@ import Testing
     ]
 
     @Test(arguments: pure)
-    func `a pure module imports nothing that can reach the world`(module: String) throws {
+    func `a pure module imports nothing that does I/O`(module: String) throws {
         let worldly = /^\s*(\w+ )?import (Foundation\w*|Dispatch|Glibc|Musl|NIO\w*|CLinux|CLib\w+)\b/
         for file in try Repository.swiftFiles(ofModule: module) {
             for (number, line) in file.lines where line.contains("import ") && line.contains(worldly) {
@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test(arguments: pure)
-    func `a pure module waits for nothing and asks no clock`(module: String) throws {
+    func `a pure module neither waits nor reads a clock`(module: String) throws {
         let impure = [
             "Task {", "Date()", ".random(", "ContinuousClock", "SuspendingClock", "SystemRandomNumberGenerator",
         ]
@@ -42,7 +42,7 @@ import Testing
         ("CLibssh", "SSHClient"), ("CLibcurl", "CurlTransfer"),
         ("CLibYAML", "RunbookYAML"), ("CLibpq", "PostgresClient"),
     ])
-    func `a C library is imported by its wrapper alone`(library: String, wrapper: String) throws {
+    func `a C library is imported only by its wrapper`(library: String, wrapper: String) throws {
         for file in try Repository.swiftFiles(under: "Sources") where !file.path.contains("/\(wrapper)/") {
             for (number, line) in file.lines where line.contains("import \(library)") {
                 Issue.record("\(file.path):\(number): only \(wrapper) imports \(library)")
@@ -50,7 +50,7 @@ import Testing
         }
     }
 
-    @Test func `the library for HTTP is imported by one module, for itself alone`() throws {
+    @Test func `the HTTP library is imported privately by one module`() throws {
         let library = /^\s*(\w+ )*import (\w+ )?(Hummingbird|NIO|HTTPTypes\b)/
         for folder in ["Sources", "Tests", "Benchmarks"] {
             for file in try Repository.swiftFiles(under: folder) {
@@ -64,7 +64,7 @@ import Testing
         }
     }
 
-    @Test func `nothing prints but the program`() throws {
+    @Test func `only the executable prints`() throws {
         for file in try Repository.swiftFiles(under: "Sources") where !file.path.hasPrefix("Sources/CLI/selfheal/") {
             for (number, line) in file.lines where line.contains("rint(") || line.contains("dump(") {
                 if line.contains(/(^|[^.\w])(print|debugPrint|dump)\(/), !line.contains(/^\s*\/\//) {
@@ -74,7 +74,7 @@ import Testing
         }
     }
 
-    @Test func `every Swift file says whose it is`() throws {
+    @Test func `every Swift file has a license header`() throws {
         let header = "// Selfheal\n// SPDX-License-Identifier: Apache-2.0\n"
         for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
             for file in try Repository.swiftFiles(under: folder) where !file.text.hasPrefix(header) {
@@ -88,7 +88,7 @@ import Testing
     /// Split a longer file by responsibility, not by kind of declaration.
     private static let lineLimit = 800
 
-    @Test func `no file is too long to be read`() throws {
+    @Test func `no file exceeds the length limit`() throws {
         for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
             for file in try Repository.swiftFiles(under: folder) where file.lines.count > Self.lineLimit {
                 Issue.record("\(file.path) has \(file.lines.count) lines; split it by what it decides")
@@ -96,7 +96,7 @@ import Testing
         }
     }
 
-    @Test func `nothing is left to be done in a comment`() throws {
+    @Test func `no comment contains a to-do marker`() throws {
         // Split the words, so that this file does not match itself.
         let words = ["TO" + "DO", "FIX" + "ME"]
         for folder in ["Sources", "Tests", "Benchmarks", "Fuzzing"] {
@@ -117,7 +117,7 @@ import Testing
     }
 
     // A file that names a machine-specific directory works only on that machine.
-    @Test func `no file speaks of the place it was written at`() throws {
+    @Test func `no file mentions the development environment`() throws {
         let places = ["/wo" + "rk/", "/fa" + "rm/", "swift-" + "packages"]
         for file in try Repository.textFiles() {
             for place in places {
